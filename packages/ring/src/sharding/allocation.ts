@@ -56,7 +56,7 @@ const MAX_SKIPPED_MEASUREMENTS = 11
 let lastAllocation = { input: '', owners: [] as readonly string[] }
 
 /** Returns the owning node of each shard according to the hash ring. */
-function ownersByRing(shards: number, nodes: readonly ShardNode[]): readonly string[] {
+export function ownersByRing(shards: number, nodes: readonly ShardNode[]): readonly string[] {
   const weighted = nodes.map(({ name, threads }) => ({ id: name === '' ? '-' : name, weight: threads.length }))
   const input = JSON.stringify([shards, weighted])
   if (input === lastAllocation.input) return lastAllocation.owners

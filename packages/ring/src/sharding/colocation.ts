@@ -1,12 +1,13 @@
-// Keeps the actors of a shard's keys on the shard's thread. After the shard has moved, it moves them there too, a few
-// at a time, by ordinary moves.
+// Keeps the actors of a shard's keys on the shard's thread. After the shard has moved, it moves them there too, in
+// batches, or singly while the cluster has a node that knows no batches.
 //
 // Invariants:
 // - If the shard moves again, it starts a new round and ignores earlier moves: their results may be lost with the old
 //   node.
 // - An actor that cannot move stays reachable where it is. A move that failed temporarily is retried.
-import { type Context, type Later, MoveFailed, thread } from '@troupe/actors'
-import { environmentOf, perThread } from '@troupe/actors/hosting'
+import type { Context, Later } from '@troupe/actors'
+import { perThread } from '@troupe/actors/hosting'
+import { fetchKeys, type FetchOutcome, keysPerFetch } from '@troupe/actors/internal'
 import type { KeyedActor } from './keys/keyed-actor.ts'
 
 /**
@@ -14,7 +15,7 @@ import type { KeyedActor } from './keys/keyed-actor.ts'
  */
 export interface Colocation {
   /**
-   * Keys whose actors may still run on another thread. `fetching` counts the moves in progress, and `again` is true if
+   * Keys whose actors may still run on another thread. `fetching` counts the requests in progress, and `again` is true if
    * a move must be retried.
    */
   astray: string[]
@@ -30,21 +31,21 @@ export interface Colocation {
   readonly waiting: Later<void>[]
 }
 interface State extends Colocation {
-  readonly live: ReadonlyMap<string, Pick<KeyedActor, 'child' | 'ending'>>
+  readonly live: ReadonlyMap<string, Pick<KeyedActor, 'child' | 'ending' | 'isHosted'>>
 }
 type Ctx = Context<State, 'came' | 'gather'>
 
-/** How many of a shard's actors may be moving at a time, when they follow the shard to its new thread. */
-const MAX_CONCURRENT_MOVES = 8
+/** How many requests for its actors a shard has open at a time, and how many if they are for batches. */
+const [MAX_REQUESTS, MAX_BATCHES] = [8, 2]
 /**
- * Beyond so many such moves to one thread, each shard makes one at a time. In a leave hundreds of shards arrive at once,
+ * Beyond so many requests from one thread, each shard makes one at a time. In a leave hundreds of shards arrive at once,
  * and calls would wait for seconds behind the frames of all their moves.
  */
-const MAX_MOVES_TO_THREAD = 32
+const MAX_REQUESTS_OF_THREAD = 32
 /** The delay before a shard retries moving the actors that failed to follow it to its thread. */
 const RETRY_DELAY_MS = 500
 
-const movesToThread = perThread(() => ({ count: 0 }))
+const requestsOfThread = perThread(() => ({ count: 0 }))
 
 export const initialColocation = (): Colocation => ({ astray: [], fetching: 0, round: 0, again: false, waiting: [] })
 
@@ -64,10 +65,11 @@ export const colocationHandlers = {
     waiting.push(later)
     return later
   },
-  came(ctx: Ctx, round: number, again: boolean): void {
+  came(ctx: Ctx, round: number, outcome: FetchOutcome): void {
     if (round !== ctx.state.round) return
     ctx.state.fetching--
-    ctx.state.again ||= again
+    ctx.state.again ||= outcome !== 'done'
+    if (outcome === 'evacuating') ctx.state.astray = []
     moveNextActors(ctx)
   },
 }
@@ -78,28 +80,20 @@ export const colocationHandlers = {
  */
 function moveNextActors(ctx: Ctx): void {
   const { state } = ctx
-  const here = thread(environmentOf(ctx).thread)
-  const moves = movesToThread(ctx)
-  while (state.fetching < (moves.count < MAX_MOVES_TO_THREAD ? MAX_CONCURRENT_MOVES : 1) && state.astray.length > 0) {
-    const actor = state.live.get(state.astray.pop()!)
-    if (actor === undefined || actor.ending) continue
+  const [requests, size] = [requestsOfThread(ctx), keysPerFetch(ctx)]
+  const max = size > 1 ? MAX_BATCHES : MAX_REQUESTS
+  while (state.fetching < (requests.count < MAX_REQUESTS_OF_THREAD ? max : 1) && state.astray.length > 0) {
+    const actors = state.astray.splice(-size).flatMap(key => state.live.get(key) ?? [])
+    const children = actors.filter(({ ending, isHosted }) => !ending && !isHosted).map(({ child }) => child)
+    if (children.length === 0) continue
     state.fetching++
-    const moved = actor.child.move(here).finally(() => moves.count--)
-    moves.count++
-    ctx.pipe(needsRetry(moved), 'came', state.round)
+    requests.count++
+    const fetched = fetchKeys(ctx, children).finally(() => requests.count--)
+    ctx.pipe(fetched, 'came', state.round)
   }
   if (state.fetching > 0) return
   for (const reply of state.waiting.splice(0)) reply.resolve()
   if (!state.again) return
   state.again = false
   ctx.after(RETRY_DELAY_MS, 'gather')
-}
-/** Waits for a move. Returns true if it failed for a reason that a retry may overcome. */
-async function needsRetry(move: Promise<void>): Promise<boolean> {
-  try {
-    await move
-    return false
-  } catch (error) {
-    return error instanceof MoveFailed && (error.why === 'late' || error.why === 'gone')
-  }
 }

@@ -5,7 +5,7 @@
 // - While a key's actor stops, its messages are held in order. They go to the next actor after the termination notice.
 // - A held message is a waiting interleaved turn, not state. So a shard moves only when it holds no message.
 // - On a node that has left the cluster no actor starts. A message that needs one is turned away, which is no fault.
-// - When a shard moves, its actors follow a few at a time, and stay reachable like any moving actor.
+// - When a shard moves, its actors follow in batches, and stay reachable like any moving actor.
 import {
   ActorStopped,
   type AnyBehavior,
@@ -36,6 +36,7 @@ import {
   persistentName,
   registerRouter,
   sites,
+  slotOf,
   stopIfIdle,
   stopOrphans,
   tellOnce,
@@ -43,6 +44,9 @@ import {
   unpipe,
   retryLog,
 } from '@troupe/actors/hosting'
+import { chooseDrainTarget, type FetchOutcome, sitesWithCode } from '@troupe/actors/internal'
+import { ownersByRing } from './allocation.ts'
+import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
 import { type KeyedActor, resume, type UntypedRef, whenResumed } from './keys/keyed-actor.ts'
 import { shardProxy } from './shard-proxy.ts'
@@ -84,11 +88,8 @@ interface State extends ShardKeys, Colocation, SingletonStart {
   idle?: number
   idleTimer?: Timer | undefined
 }
-/** `isNamed` and `isNaming` tell a node of protocol 9 that each replicated actor has its key already. */
-type ShardStateWire = Omit<State, 'live' | 'save' | 'savesKeys'> & {
-  isNaming: false
-  live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed: true; key: string })[]
-}
+/** `isNaming` tells a node of protocol 9 that each replicated actor has its key already. */
+type ShardStateWire = Omit<State, 'live' | 'save' | 'savesKeys'> & { isNaming: false; live: LiveKeysWire }
 type Ctx = Context<State, keyof Handlers>
 type Handlers = {
   route(ctx: Ctx, key: string, method: string, ...args: unknown[]): unknown
@@ -102,7 +103,7 @@ type Handlers = {
   abandoned(ctx: Ctx): void
   gather(ctx: Ctx): void
   gathered(ctx: Ctx): void | Later<void>
-  came(ctx: Ctx, round: number, again: boolean): void
+  came(ctx: Ctx, round: number, outcome: FetchOutcome): void
 }
 export type ShardBehavior = Behavior<[Ref<ShardCoordinator>], State, Handlers>
 
@@ -187,6 +188,7 @@ async function start(
   why: 'spawned' | 'restarted' | 'moved' | 'revived',
 ): Promise<void> {
   registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
+  chooseDrainTarget(ctx, async () => nextOwner(ctx, settings))
   const { savesKeys } = ctx.state
   if (savesKeys) startSaving(ctx)
   if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
@@ -202,6 +204,14 @@ async function start(
   if (savesKeys && (await restoreKeys(ctx))) return ctx.self.tell.gather()
   // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
   await stopOrphans(ctx, [ctx.self])
+}
+
+/** Returns the node to which the coordinator will allocate this shard after a drain, so that its keys move only once. */
+function nextOwner(ctx: Ctx, { shards }: GroupSettings): string | undefined {
+  // A shard knows its number only from its keys.
+  const [key] = (ctx.state.live.size > 0 ? ctx.state.live : ctx.state.kept).keys()
+  const nodes = sitesWithCode(ctx)
+  return key === undefined || nodes.length === 0 ? undefined : ownersByRing(shards, nodes)[slotOf(key, shards)]
 }
 
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
@@ -283,13 +293,7 @@ function opened({ state }: Ctx, { group }: GroupSettings, key: string, child: Un
 function toWire({ live, ...rest }: State): ShardStateWire {
   delete rest.save
   delete rest.savesKeys
-  return {
-    ...rest,
-    isNaming: false,
-    live: [...live].map(([key, { child, isHosted, resting, used, ending }]) => {
-      return { key, child, isHosted, isNamed: true, resting, used, ending }
-    }),
-  }
+  return { ...rest, isNaming: false, live: packLiveKeys(live) }
 }
 /** Upgrades the states that the shard keeps for its passivated keys. */
 function upgradeShard(inner: AnyBehavior, from: number, old: ShardStateWire): State {
@@ -297,8 +301,7 @@ function upgradeShard(inner: AnyBehavior, from: number, old: ShardStateWire): St
   return fromWire(inner, { ...old, kept: new Map(kept) })
 }
 function fromWire(inner: AnyBehavior, { live, ...rest }: ShardStateWire): State {
-  const all = live.map(({ key, ...fields }): [string, KeyedActor] => [key, { ...fields, waiting: 0, gone: undefined }])
-  return { ...rest, savesKeys: savesKeysOf(inner), live: new Map(all) }
+  return { ...rest, savesKeys: savesKeysOf(inner), live: unpackLiveKeys(live) }
 }
 
 /** Passivates idle actors, but never replicated ones. The shard of a singleton starts that actor if it is missing. */

@@ -19,7 +19,7 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import { refusesFrom } from '../peers/thread-ids.ts'
 import { type LiveRoute, routeOf } from './live-route.ts'
 import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
-import { unpack } from './restore.ts'
+import { unpack, withRelativesAtSource } from './restore.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 
@@ -76,7 +76,7 @@ export class Arrivals {
     this.#arrivals.set(route, arrival)
     const failed = (error: unknown): void => this.#failed(route, arrival, error)
     try {
-      const cell = unpack(core, route.address, value() as ReceivedSnapshot)
+      const cell = unpack(core, route.address, value() as ReceivedSnapshot, from)
       if (cell instanceof Promise) void cell.then(restored => this.#ready(route, arrival, restored)).catch(failed)
       else this.#ready(route, arrival, cell)
     } catch (error) {
@@ -173,7 +173,8 @@ export class Arrivals {
     lifecycle.arrive(cell, true)
     for (const frame of waiting) core.inbound.takeIn(frame, cell)
     if (core.phase.isStoppingAll) void core.stop(cell.address, false)
-    if (core.peers.someLost) recheckRelatives(cell, from >= FIRST_REMOTE_THREAD)
+    const areRelativesAlive = withRelativesAtSource.delete(cell) && !core.peers.hasLost(from)
+    if (core.peers.someLost && !areRelativesAlive) recheckRelatives(cell, from >= FIRST_REMOTE_THREAD)
   }
 
   /** Handles the loss of a source thread. Committed moves complete, and the other copies are dropped. */

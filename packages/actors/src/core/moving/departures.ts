@@ -116,6 +116,7 @@ export class Departures {
     return new Promise((resolve, reject) => {
       const done = (error: TroupeError | undefined): void => {
         clear()
+        this.#core.handoffs.batches.release(request)
         if (error === undefined) resolve()
         else reject(error)
       }
@@ -222,6 +223,7 @@ export class Departures {
       this.#postpone(cell, request)
       return false
     }
+    if (!this.#core.handoffs.batches.tryAdmit(cell, request)) return (extra.moving!.isDeparting = false)
     if (extra.underWay !== undefined) endSettling(cell)
     this.#leave(cell)
     return true
@@ -291,7 +293,8 @@ export class Departures {
     try {
       if (route.epoch >= moveFrame.MAX_MOVES)
         throw moveFailure(address, 'pinned', 'it has moved as often as an actor can')
-      snapshot = pack(cell, request)
+      snapshot = pack(cell, request, core.handoffs.batches.announce(cell, request))
+      core.handoffs.batches.onPacked(cell, request, snapshot)
     } catch (error) {
       this.#finishRequest(cell, request, core.failures.toTroupeError(error))
       return this.#resume(cell)

@@ -10,6 +10,7 @@ import { Departures } from './departures.ts'
 import { FIRST_SENDER, PACKED, STAMP } from '../frames/frame.ts'
 import { NAMES_DESTINATION } from '../frames/frame.ts'
 import * as moveFrame from '../frames/move-frame.ts'
+import { KeyBatches } from './key-batches.ts'
 import { routeOf } from './live-route.ts'
 import { SenderFences } from './sender-fence.ts'
 import { readPrimitives } from '../values/primitives.ts'
@@ -70,12 +71,14 @@ export class Handoffs {
   readonly departures: Departures
   readonly arrivals: Arrivals
   readonly senders: SenderFences
+  readonly batches: KeyBatches
 
   constructor(core: MovingThread) {
     this.#core = core
     this.departures = new Departures(core)
     this.arrivals = new Arrivals(core)
     this.senders = new SenderFences(core)
+    this.batches = new KeyBatches(core)
   }
 
   /** The number of moves in progress on this thread, plus the outstanding answers about earlier moves. */
@@ -199,5 +202,6 @@ export class Handoffs {
     this.departures.lost(thread)
     this.arrivals.lost(thread)
     this.senders.lost(thread)
+    this.batches.headers.delete(thread)
   }
 }

@@ -29,14 +29,27 @@ import { takeDormant, whilePacking } from '../turns/kept-work.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 import { restoreStandingWork, type StandingWorkData } from '../supervision/standing-work.ts'
 import { Parcel } from '../frames/frame.ts'
+import { withWatcher } from '../turns/watchers.ts'
+import { refExpander } from './ref-lists.ts'
+
+/** Positions in SnapshotMetadata. */
+const [PARENT, WATCHERS, AS] = [7, 10, 13] as const
+
+/** The arriving actors whose relatives all ran on the source. That thread reports their end, unless it is lost. */
+export const withRelativesAtSource = new WeakSet<Cell>()
 
 /**
  * Restores an arriving actor as a cell that is not yet live. Returns synchronously if its behavior is already loaded.
  * Throws or rejects with MoveFailed, or with the error from the behavior's code.
  */
-export function unpack(core: MovingThread, address: Address, { rest, state }: ReceivedSnapshot): Cell | Promise<Cell> {
+export function unpack(
+  core: MovingThread,
+  address: Address,
+  { rest, state }: ReceivedSnapshot,
+  sourceThread: number,
+): Cell | Promise<Cell> {
   const cell = new Cell(core, address, 'arriving', undefined, undefined)
-  const list = rest(cell)
+  const list = withHeader(cell, rest(cell), sourceThread)
   const [from, number] = list as SnapshotMetadata
   const sourceProtocol = isRemoteBehavior(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(number!)
   const loaded = core.upgrades.known(sourceProtocol)
@@ -48,6 +61,17 @@ export function unpack(core: MovingThread, address: Address, { rest, state }: Re
   return load(core, address, behaviorSource, sourceProtocol, isRemoteBehavior(from)).then(loadedBehavior =>
     populateCell(cell, loadedBehavior, sourceProtocol, list, stateCopy),
   )
+}
+/** Completes the metadata of a key that arrives in a batch. */
+function withHeader(cell: Cell, list: readonly unknown[], sourceThread: number): readonly unknown[] {
+  if (typeof list[0] !== 'string') return list
+  const [behavior, shard, as] = threadOf(cell).handoffs.batches.read(sourceThread, list[1], list[0])
+  const full = list as SnapshotMetadata
+  full[0] = behavior
+  full[PARENT] = shard
+  full[WATCHERS] = [shard, ...(full[WATCHERS] ?? [])]
+  full[AS] = as.bound(cell)
+  return full
 }
 /**
  * Returns the source of an arriving actor's behavior. Only the modules may come from the announcement of its protocol,
@@ -67,7 +91,8 @@ function populateCell(
   state: Packed,
 ): Cell {
   const [from, , turns, incarnations, timersMade, pinned, init, parent, ...others] = rest as SnapshotMetadata
-  const [name, restarts, watchers, children, runtimeState, as, pipes] = others
+  const [name, restarts, watchers, children, runtimeState, as, pipes, areRelativesAtSource] = others
+  if (areRelativesAtSource) withRelativesAtSource.add(cell)
   cell.loaded = loaded
   cell.parent = parent?.address // set before the state is decoded, as only a child tracks the deferred replies in it
   restoreState(cell, sourceProtocol, cell.core.platform.codec.decode(state.bytes, state.start, state.end, cell))
@@ -79,8 +104,8 @@ function populateCell(
   more.timerCount = timersMade!
   more.name = name
   if (restarts !== undefined) more.restarts = restarts.map(({ at }) => at)
-  if (watchers !== undefined) more.watchers = byId(watchers)
-  if (children !== undefined) more.remoteChildren = byId(children)
+  for (const { address } of watchers ?? []) more.watchers = withWatcher(more.watchers, address)
+  if (children !== undefined) more.remoteChildren = byId(children.map(refExpander()))
   if (runtimeState !== undefined) restoreRuntimeState(cell, runtimeState)
   if (pipes !== undefined) more.pipes = pipesOf(pipes)
   if (as !== undefined) {
@@ -191,6 +216,8 @@ export function restoreRuntimeState(
   more.origin = origin?.at
   if (heard.length > 0) more.lastSequences = new Map(heard)
   if (timers.length > 0) more.timers = new Map(timers.map(data => [data[0], UserTimer.of(cell, data)]))
+  const expand = refExpander()
+  for (const watch of watching) watch[0] = expand(watch[0])
   if (watching.length > 0) more.watching = new Map(watching.map(data => [data[0].id, Watch.of(cell, data)]))
   for (const call of calls) {
     const [what] = call

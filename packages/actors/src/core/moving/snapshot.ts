@@ -23,6 +23,8 @@ import { dataOf, type PipeData } from '../turns/pipes.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { Moment } from '../values/local-numbers.ts'
 import { METHOD_SHIFT, TIMED } from '../frames/message.ts'
+import { takesBatches } from './key-batches.ts'
+import { refShortener, type ShortRef } from './ref-lists.ts'
 import { threadOf } from './thread.ts'
 import { standingWorkOf } from '../supervision/standing-work.ts'
 
@@ -45,6 +47,9 @@ export interface RuntimeStateWire {
 /**
  * The metadata of a snapshot: all but the state, with trailing undefined entries omitted. `source` is present only if
  * the protocol number does not identify the behavior on the target.
+ *
+ * A key in a batch (key-batches.ts) begins with its key and the number of its header instead. It omits `parent`, `as` and
+ * its first watcher, which is its shard.
  */
 export type SnapshotMetadata = [
   source?: Source | RemoteBehavior | undefined,
@@ -58,10 +63,11 @@ export type SnapshotMetadata = [
   name?: string | undefined,
   restarts?: readonly Moment[] | undefined,
   watchers?: ActorRef[] | undefined,
-  children?: ActorRef[] | undefined,
+  children?: ShortRef[] | undefined,
   things?: RuntimeStateWire | undefined,
   as?: RoutedRef | undefined,
   pipes?: PipeData[] | undefined,
+  areRelativesAtSource?: true | undefined,
 ]
 
 /** A received snapshot: the borrowed bytes of the state, and a function that decodes the metadata for the new cell. */
@@ -77,11 +83,11 @@ const nonEmpty = <T extends readonly unknown[]>(list: T): T | undefined => (list
 // ── packing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Serializes an actor without changing it. Throws a MoveFailed that names the value that is not sendable. */
-export function pack(cell: Cell, { to, isAutomatic, isLastResort = false }: MoveRequest): PackedActor {
+export function pack(cell: Cell, { to, isAutomatic, isLastResort = false }: MoveRequest, header?: number): PackedActor {
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    const snapshot = whilePacking(cell, 'move', () => packed(cell, to, isLastResort))
+    const snapshot = whilePacking(cell, 'move', () => packed(cell, to, metadataOf(cell, to, isLastResort, header)))
     if (isAutomatic) refuseLoss(cell)
     else if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     return snapshot
@@ -108,8 +114,7 @@ function copiedParts(behavior: BehaviorValue, state: unknown): unknown[] {
   const layers = state as Record<string, unknown>
   return [layers[OWN], ...copiedParts(inner, layers[INNER])]
 }
-function packed(cell: Cell, to: number, isLastResort: boolean): PackedActor {
-  const rest = metadataOf(cell, to, isLastResort)
+function packed(cell: Cell, to: number, rest: readonly unknown[]): PackedActor {
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
   const write = to < FIRST_REMOTE_THREAD ? packPlain : packForRemoteNode
@@ -123,41 +128,51 @@ function packed(cell: Cell, to: number, isLastResort: boolean): PackedActor {
     `it has ${bytes} bytes; another node takes at most ${MAX_REMOTE_FRAME_BYTES}, so keep the state in several smaller actors`,
   )
 }
-function metadataOf(cell: Cell, to: number, isLastResort: boolean): unknown[] {
-  const { extra, loaded, turns, pinned, init, parent } = cell
-  const from = loaded!.behavior[source]
-  // The target has already loaded the behavior. Its protocol number identifies it only within this process, and only if
-  // it is not composed.
-  const isSameNode = to < FIRST_REMOTE_THREAD
-  const composed = 'inner' in from ? from : undefined
-  const rest: SnapshotMetadata = [
-    isSameNode ? composed : toRemoteBehavior(from, isLastResort ? withoutHandlers(loaded!.protocol) : loaded!.protocol),
-    isSameNode ? loaded!.protocol.number : undefined,
+function metadataOf(cell: Cell, to: number, isLastResort: boolean, header: number | undefined): unknown[] {
+  const { turns, pinned, init, parent } = cell
+  const extra = cell.extra!
+  const isBatched = header !== undefined
+  const children = [...extra.children().map(child => child.address), ...(extra.remoteChildren?.values() ?? [])]
+  const isShortened = children.length > 0 && takesBatches(threadOf(cell), to)
+  const runtimeState = runtimeStateOf(cell)
+  const { timers, watching, calls, heard, origin } = runtimeState
+  const hasRuntimeState = timers.length + watching.length + calls.length + heard.length > 0 || origin !== undefined
+  if (isShortened) {
+    const shorten = refShortener()
+    for (const watch of watching as unknown[][]) watch[0] = shorten(watch[0] as ActorRef)
+  }
+  const rest = [
+    ...(isBatched ? [extra.as!.key, header] : describeBehavior(cell, to, isLastResort)),
     turns >>> 0, // other nodes reject a negative number here
-    extra?.endedIncarnations ?? 0,
-    extra?.timerCount ?? 0,
+    extra.endedIncarnations,
+    extra.timerCount,
     pinned,
     init,
+    isBatched ? undefined : parent && ref(parent),
+    extra.name,
+    nonEmpty(extra.restarts.map(at => new Moment(at))),
+    refs([...(extra.watchers?.values() ?? [])].slice(isBatched ? 1 : 0)),
+    isShortened ? children.map(ref).map(refShortener()) : refs(children),
+    hasRuntimeState ? runtimeState : undefined,
+    isBatched ? undefined : extra.as,
+    nonEmpty(dataOf(extra.pipes)),
+    (isShortened && areRelativesHere(cell, children)) || undefined,
   ]
-  rest.push(parent && ref(parent))
-  if (extra !== undefined) {
-    const { name, restarts, watchers } = extra
-    const children = [...extra.children().map(child => child.address), ...(extra.remoteChildren?.values() ?? [])]
-    const runtimeState = runtimeStateOf(cell)
-    const { timers, watching, calls, heard, origin } = runtimeState
-    const hasRuntimeState = timers.length + watching.length + calls.length + heard.length > 0 || origin !== undefined
-    rest.push(
-      name,
-      nonEmpty(restarts.map(at => new Moment(at))),
-      refs(watchers?.values() ?? []),
-      refs(children),
-      hasRuntimeState ? runtimeState : undefined,
-      extra.as,
-      nonEmpty(dataOf(extra.pipes)),
-    )
-  }
   while (rest.at(-1) === undefined) rest.pop()
   return rest
+}
+/** The target has loaded the behavior. Its protocol number identifies it only in this process, and without wrappers. */
+function describeBehavior({ loaded }: Cell, to: number, isLastResort: boolean): SnapshotMetadata {
+  const { behavior, protocol } = loaded!
+  const from = behavior[source]
+  if (to < FIRST_REMOTE_THREAD) return ['inner' in from ? from : undefined, protocol.number]
+  return [toRemoteBehavior(from, isLastResort ? withoutHandlers(protocol) : protocol), undefined]
+}
+/** True if the actor has no parent, and its children and all that it watches run on this thread. */
+function areRelativesHere(cell: Cell, children: readonly Address[]): boolean {
+  const isHere = (address: Address): boolean => threadOf(cell).routes.of(address).cell !== undefined
+  const watched = Array.from(cell.extra!.watching?.values() ?? [], ({ address }) => address)
+  return cell.parent === undefined && children.every(isHere) && watched.every(isHere)
 }
 /** True if the value can be written into a frame without the codec. */
 function isPlain(value: unknown): boolean {

@@ -7,6 +7,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { RemoteBehavior } from '../behaviors/by-name.ts'
 import type { Source } from '../behaviors/definition.ts'
+import type { BatchHeader } from './key-batches.ts'
 import type { Handoffs } from './moves.ts'
 import type { Routes } from './routes.ts'
 import type { LiveRoute } from './live-route.ts'
@@ -92,6 +93,7 @@ export interface MovingThread extends SupervisionThread {
     move(address: Address, to: number, until: number): Promise<void>
     shift(address: Address, to: number, until: number): Promise<void>
     ready(address: Address): Promise<void>
+    send(thread: number, operation: 'keyBatch', header: BatchHeader): void
     /** Asks a thread to load a behavior. Rejects if the thread cannot load it. */
     ask(thread: number, operation: 'knows', behavior: [Source | RemoteBehavior, protocol: number]): Promise<unknown>
   }

@@ -8,6 +8,8 @@ import { type Left, lostTree } from '../cluster/left-behind.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
+import type { KeysMoved } from '../moving/evacuation.ts'
+import { refShortener } from '../moving/ref-lists.ts'
 import { moveFailure } from '../moving/snapshot.ts'
 import type { CalledThread } from './call-schemas.ts'
 import {
@@ -247,6 +249,14 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
       if (!(error instanceof Expired)) throw error
       throw moveFailure(address, 'late', 'or it has moved: a thread that knew was lost, so this is not known')
     }
+  }
+  /** Asks the thread of the first of these keys to move all of them here. Resolves with undefined if there is none. */
+  async moveKeys(keys: readonly ActorRef[], until: number): Promise<KeysMoved | undefined> {
+    const [{ platform, limits }, { address }] = [this.core, keys[0]!]
+    const { cell, gone } = this.#locate(address)
+    if (cell !== undefined || gone) return undefined
+    const args = [keys.map(refShortener()), new ThreadNumber(platform.thread), new Moment(until)]
+    return (await this.askActor(address, 'moveKeys', args, false, until + limits.askDeadline)) as KeysMoved
   }
   watch(address: Address, watcher: Address): void {
     const { cell, gone } = this.#locate(address)

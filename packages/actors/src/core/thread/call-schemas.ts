@@ -99,7 +99,8 @@ export const endedSchema: CallSchema = {
 }
 
 const timer = items('whole', 'text', list('any'), optional('number'), 'moment', 'flag', 'flag')
-const watching = items('ref', 'text', list('any'), optional(endedSchema))
+export const shortRefSchema: CallSchema = { either: ['whole', 'ref'] }
+const watching = items(shortRefSchema, 'text', list('any'), optional(endedSchema))
 const call: CallSchema = { either: [items('whole'), items('ref'), items('text', list('any'))] }
 const runtimeState: CallSchema = {
   fields: {
@@ -111,16 +112,23 @@ const runtimeState: CallSchema = {
 /** The schema of the data, other than state, that moves to another node with an actor (core/moving/snapshot.ts). */
 export const snapshotSchema: CallSchema = {
   items: [
-    ...[behaviorSchema, 'none' as const, 'whole' as const, 'whole' as const, 'whole' as const],
+    ...[
+      { either: ['text' as const, behaviorSchema] },
+      optional('whole'),
+      'whole' as const,
+      'whole' as const,
+      'whole' as const,
+    ],
     ...[optional('flag'), 'any' as const, optional('ref'), optional('text')],
     ...[
       optional(list('moment')),
       optional(list('ref')),
-      optional(list('ref')),
+      optional(list(shortRefSchema)),
       optional(runtimeState),
       optional('routed'),
     ],
     optional(list(items('whole', 'thread', 'text'))),
+    optional('flag'),
   ],
   least: 5,
 }

@@ -3,9 +3,12 @@ import type { ActorRef } from '../../actors/ref.ts'
 import { receiveNotice } from '../../balance/eager.ts'
 import type { BalanceNotice } from '../../balance/notices.ts'
 import { sample } from '../../balance/sampling.ts'
+import { moveKeys } from '../../moving/evacuation.ts'
+import type { BatchHeader } from '../../moving/key-batches.ts'
+import { refExpander, type ShortRef } from '../../moving/ref-lists.ts'
 import { evacuate, type EvacuationLimits } from '../../upgrade/evacuation.ts'
 import type { Moment, ThreadNumber } from '../../values/local-numbers.ts'
-import { byAll, byNode, cellOf } from '../call-schemas.ts'
+import { behaviorSchema, byAll, byNode, cellOf, list, shortRefSchema } from '../call-schemas.ts'
 
 export const moveCalls = {
   move: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
@@ -14,6 +17,16 @@ export const moveCalls = {
   shift: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
     core.handoffs.departures.shift(ref.address, cellOf(core, ref), to.number, until.at),
   ),
+  moveKeys: byAll(
+    [list(shortRefSchema), 'thread', 'moment'],
+    (core, [refs, to, until]: [ShortRef[], ThreadNumber, Moment]) => {
+      const cells = refs.map(refExpander()).map(ref => cellOf(core, ref))
+      return moveKeys(core, cells, to.number, until.at)
+    },
+  ),
+  keyBatch: byAll(['whole', behaviorSchema, 'ref', 'routed'], (core, header: BatchHeader, from) => {
+    core.handoffs.batches.headers.set(from, header)
+  }),
   sample: byNode(core => sample(core)),
   /** Shares load-balancing hints, such as a handler's measured turn duration, between the threads of one process. */
   balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),

@@ -1,0 +1,47 @@
+// Lets a shard that has moved fetch the actors of its keys, with one request for many (core/moving/key-batches.ts).
+import type { AnyRef } from '../../api/ref.ts'
+import type { ActorRef } from '../../core/actors/ref.ts'
+import { isWorthRetrying } from '../../core/moving/evacuation.ts'
+import { takesBatches } from '../../core/moving/key-batches.ts'
+import { threadOf } from '../../core/moving/thread.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import { receiver, type Sends } from '../host.ts'
+
+const MAX_BATCH_KEYS = 256
+
+/** How many actors `fetchKeys` takes at once. A request may be forwarded to any node, so all must know batches. */
+export function keysPerFetch(ctx: Sends): number {
+  return receiver(ctx).core.nodes.lacking('keyBatches') === undefined ? MAX_BATCH_KEYS : 1
+}
+
+/** `retry`: some keys may come at a later attempt. `evacuating`: their thread is sending all its actors away by itself. */
+export type FetchOutcome = 'done' | 'retry' | 'evacuating'
+
+/** Moves children of the calling shard to its thread. */
+export async function fetchKeys(ctx: Sends, children: readonly AnyRef[]): Promise<FetchOutcome> {
+  const { core } = receiver(ctx)
+  const { calls, platform, routes, limits } = core
+  const isElsewhere = ({ address }: ActorRef): boolean => {
+    const cell = core.directory.at(routes.of(address))
+    return cell === undefined || cell.extra?.moving !== undefined
+  }
+  let refs = (children as unknown as ActorRef[]).filter(isElsewhere)
+  let needsRetry = false
+  // Each request goes to the thread of its first actor, which names the actors that it does not have.
+  while (refs.length > 1) {
+    const answer = await calls.moveKeys(refs, platform.now() + limits.askDeadline).catch(() => undefined)
+    if (answer === 'evacuating') return answer
+    if (answer === undefined || answer.absent.length >= refs.length) break
+    needsRetry ||= answer.needsRetry
+    refs = answer.absent.map(at => refs[at]!)
+  }
+  const moves = await Promise.allSettled(refs.map(({ address }) => core.move(address, platform.thread)))
+  return needsRetry || moves.some(isWorthRetrying) ? 'retry' : 'done'
+}
+
+/** In a shard's `snapshot`: true if the shard is moving to a node that knows batches. Pass any ref of this thread. */
+export function isPackedForBatches(ref: AnyRef): boolean {
+  const { packing } = (ref as unknown as ActorRef).address.core
+  const cell = packing?.purpose === 'move' ? (packing.cell as Cell) : undefined
+  return cell !== undefined && takesBatches(threadOf(cell), cell.extra!.moving!.requests[0]!.to)
+}
