@@ -44,6 +44,8 @@ const [MAX_REQUESTS, MAX_BATCHES] = [8, 2]
 const MAX_REQUESTS_OF_THREAD = 32
 /** The delay before a shard retries moving the actors that failed to follow it to its thread. */
 const RETRY_DELAY_MS = 500
+/** The same delay while their thread sends them by itself. Asking often would slow it down. */
+const EVACUATION_DELAY_MS = 3_000
 
 const requestsOfThread = perThread(() => ({ count: 0 }))
 
@@ -70,7 +72,7 @@ export const colocationHandlers = {
     ctx.state.fetching--
     ctx.state.again ||= outcome !== 'done'
     if (outcome === 'evacuating') ctx.state.astray = []
-    moveNextActors(ctx)
+    moveNextActors(ctx, outcome === 'evacuating' ? EVACUATION_DELAY_MS : RETRY_DELAY_MS)
   },
 }
 
@@ -78,7 +80,7 @@ export const colocationHandlers = {
  * Starts moving more actors to the shard's thread, up to the limit. When none is left, replies to `gathered` calls and
  * schedules a retry if needed.
  */
-function moveNextActors(ctx: Ctx): void {
+function moveNextActors(ctx: Ctx, retryDelayMs = RETRY_DELAY_MS): void {
   const { state } = ctx
   const [requests, size] = [requestsOfThread(ctx), keysPerFetch(ctx)]
   const max = size > 1 ? MAX_BATCHES : MAX_REQUESTS
@@ -95,5 +97,5 @@ function moveNextActors(ctx: Ctx): void {
   for (const reply of state.waiting.splice(0)) reply.resolve()
   if (!state.again) return
   state.again = false
-  ctx.after(RETRY_DELAY_MS, 'gather')
+  ctx.after(retryDelayMs, 'gather')
 }

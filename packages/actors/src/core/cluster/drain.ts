@@ -14,6 +14,8 @@ import { stoppingMs } from '../supervision/stage-times.ts'
 import { roleOf } from '../supervision/work-rules.ts'
 import { drainTargets, hasCodeOf } from '../supervision/drain-targets.ts'
 import { moveAway } from '../moving/evacuation.ts'
+import { shardThreadOf } from '../moving/key-batches.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
 import type { Cut } from '../supervision/cuts.ts'
@@ -111,7 +113,7 @@ export class Drain {
     const { refused } = await moveAway(
       this.#core,
       cells,
-      cell => (drainTargets.has(cell) ? this.#askForTarget(cell) : this.#pickTarget(cell)),
+      cell => (drainTargets.has(cell) ? this.#askForTarget(cell) : this.#targetOf(cell)),
       until,
       () => cutAt,
       this.#lastResorts,
@@ -130,6 +132,19 @@ export class Drain {
     const chosen =
       ms > 0 ? await withTimeout(this.#core, ms, drainTargets.get(cell)!()).catch(() => undefined) : undefined
     return cell.status === 'running' ? this.#pickTarget(cell, chosen) : undefined
+  }
+  /** A key goes to its shard. It never leaves the node before that, as it would end with a shard that stays. */
+  #targetOf(cell: Cell): number | undefined {
+    const { nodes, platform, peers, directory, routes } = this.#core
+    const thread = shardThreadOf(cell)
+    if (thread === platform.thread) {
+      const shard = directory.at(routes.of(cell.parent!))
+      const why = shard && this.#staying.get(shard)
+      if (why !== undefined) this.#staying.set(cell, why)
+      return undefined
+    }
+    if (thread === undefined || peers.hasLost(thread) || this.#refusals.has(cell)) return this.#pickTarget(cell)
+    return thread < FIRST_REMOTE_THREAD || nodes.infoOf(thread)?.state === 'up' ? thread : this.#pickTarget(cell)
   }
   /** Picks a target thread among the nodes that can host an actor: on the `chosen` one, or else round-robin. */
   #pickTarget(cell: Cell, chosen?: string): number | undefined {

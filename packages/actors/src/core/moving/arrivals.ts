@@ -17,6 +17,7 @@ import * as lifecycle from '../supervision/lifecycle.ts'
 import { recheckRelatives } from '../supervision/dependents.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { refusesFrom } from '../peers/thread-ids.ts'
+import { isShardedKey } from './key-batches.ts'
 import { type LiveRoute, routeOf } from './live-route.ts'
 import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
 import { unpack, withRelativesAtSource } from './restore.ts'
@@ -169,6 +170,7 @@ export class Arrivals {
     if (from >= FIRST_REMOTE_THREAD && cell.extra?.name !== undefined)
       core.names.moved(cell.extra.name, route.address, route.self)
     core.routes.settled(route)
+    if (from >= FIRST_REMOTE_THREAD && isShardedKey(cell)) core.handoffs.batches.settle(route)
     core.routes.scheduleSweep()
     lifecycle.arrive(cell, true)
     for (const frame of waiting) core.inbound.takeIn(frame, cell)

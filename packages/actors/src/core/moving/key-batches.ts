@@ -15,6 +15,7 @@ import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { MoveRequest } from '../turns/extra.ts'
+import type { LiveRoute } from './live-route.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 
 const MAX_BYTES_IN_FLIGHT = 4 * 1024 * 1024
@@ -68,6 +69,8 @@ export class KeyBatches {
   /** By source thread: its last header. */
   readonly headers = new Map<number, BatchHeader>()
   #lastHeader = 0
+  /** By thread that is being flushed: the keys that have arrived since, and that this thread has reached through it. */
+  readonly #unsettled = new Map<number, [route: LiveRoute, epoch: number][]>()
 
   constructor(core: MovingThread) {
     this.#core = core
@@ -125,5 +128,25 @@ export class KeyBatches {
     if (header === undefined || header[0] !== number) throw new Error('the header of its batch could not be read')
     const [, behavior, shard, { group, protocol }] = header
     return [behavior, shard, new RoutedRef(group, protocol, key, undefined)]
+  }
+  /** Lets the shard deliver straight to a key that has arrived. One flush of the old route replaces a fence for each key. */
+  settle(route: LiveRoute): void {
+    if (route.clean || route.fence !== 0 || this.#core.peers.hasLost(route.via)) return
+    if (this.#unsettled.get(route.via)?.push([route, route.epoch]) !== undefined) return
+    this.#unsettled.set(route.via, [[route, route.epoch]])
+    this.#flush(route.via)
+  }
+  #flush(thread: number): void {
+    const { handoffs, peers, routes } = this.#core
+    const arrived = this.#unsettled.get(thread)!.splice(0)
+    if (arrived.length === 0 || peers.hasLost(thread)) return void this.#unsettled.delete(thread)
+    handoffs.senders.rounds.flush(thread, () => {
+      for (const [route, epoch] of arrived) {
+        if (route.address.route !== route || route.epoch !== epoch) continue // it has stopped, or moved again
+        route.flushed(thread)
+        routes.settled(route)
+      }
+      this.#flush(thread)
+    })
   }
 }

@@ -45,25 +45,25 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   holdFirst(frames: readonly HeldFrame[]): void {
     for (const frame of frames.concat(this.release(this.held.length))) this.hold(frame)
   }
-  get #core(): MovingThread {
+  #core(): MovingThread {
     return this.address.core as MovingThread
   }
   protected override isLost(thread: number): boolean {
-    const core = this.#core
+    const core = this.#core()
     return core.peers.someLost && core.peers.hasLost(thread)
   }
   protected override isRetiring(thread: number, isConfirmed: boolean): boolean {
-    const { retirements } = this.#core
+    const { retirements } = this.#core()
     return retirements.has(thread) || (!isConfirmed && retirements.isStrange(thread))
   }
   protected override takesOver(thread: number): boolean {
-    return this.#core.retirements.inherits(thread)
+    return this.#core().retirements.inherits(thread)
   }
   protected override awaitsReplacement(thread: number): boolean {
-    const { peers } = this.#core
+    const { peers } = this.#core()
     return peers.awaitsReplacement(peers.lastReplacement(thread))
   }
   protected override replacementOf(thread: number): number {
-    return this.#core.peers.lastReplacement(thread)
+    return this.#core().peers.lastReplacement(thread)
   }
 }

@@ -202,6 +202,16 @@ export class Route<Held = unknown> {
     else this.#sendFence('way')
   }
 
+  /**
+   * For an actor that has moved here: handles the end of a flush of `thread` that began after its arrival. Any frame
+   * sent since would have caused a fence.
+   */
+  flushed(thread: number): void {
+    if (!this.resident || this.via !== thread || this.fence !== 0 || this.blockedByLossOf >= 0) return
+    this.clean = true
+    this.settle()
+  }
+
   #step(step: RouteStep): void {
     const next = steps[this.phase][step]
     if (next === undefined) throw new Error(`handoff: ${step} while ${this.phase}`)

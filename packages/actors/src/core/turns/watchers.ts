@@ -31,6 +31,7 @@ class OneWatcher implements Watchers {
 /** Adds a watcher, and returns the set to use in place of `watchers`. */
 export function withWatcher(watchers: Watchers | undefined, watcher: Address): Watchers {
   if (watchers === undefined) return new OneWatcher(watcher)
+  if (watchers instanceof OneWatcher && watchers.values()[0]?.equals(watcher) === true) return watchers
   const byId =
     watchers instanceof Map ? watchers : new Map([...watchers.values()].map(address => [address.id, address]))
   return byId.set(watcher.id, watcher)
