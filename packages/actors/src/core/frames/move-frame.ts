@@ -18,6 +18,8 @@ export const HANDOFF_WORDS = 9
 
 /** Starts a move: the source thread sends the target the serialized actor, and its move count after this move. */
 export const OFFER = 1
+/** A key in a batch that has only its state is offered with three primitives: its key, its header and its turns. */
+export const BARE_KEY_ITEMS = 3
 /** The target's answer to OFFER: the actor is restored and ready. REFUSED reports a failure, with its reason. */
 export const READY = 2
 export const REFUSED = 3

@@ -160,6 +160,8 @@ export class Arrivals {
     this.#arrivals.delete(route)
     if (from >= FIRST_REMOTE_THREAD) core.checkpoints.confirmed(cell)
     route.address.learn(cell.loaded!.protocol)
+    const isRemoteKey = from >= FIRST_REMOTE_THREAD && isShardedKey(cell)
+    if (isRemoteKey) route.notifiedEpochs.set(from, epoch) // the source has learned the location from ARRIVED
     route.committed(epoch, subscribers!, from)
     core.arrived(cell)
     core.scheduler.balancer?.arrived(cell, epoch)
@@ -170,7 +172,7 @@ export class Arrivals {
     if (from >= FIRST_REMOTE_THREAD && cell.extra?.name !== undefined)
       core.names.moved(cell.extra.name, route.address, route.self)
     core.routes.settled(route)
-    if (from >= FIRST_REMOTE_THREAD && isShardedKey(cell)) core.handoffs.batches.settle(route)
+    if (isRemoteKey) core.handoffs.batches.settle(route)
     core.routes.scheduleSweep()
     lifecycle.arrive(cell, true)
     for (const frame of waiting) core.inbound.takeIn(frame, cell)

@@ -105,14 +105,12 @@ class MoveQueue {
 /** The answer to a shard that fetches keys. `absent` has the positions of those that were not on the asked thread. */
 export type KeysMoved = 'evacuating' | { readonly absent: readonly number[]; readonly needsRetry: boolean }
 
-/** Moves keys to the thread of their shard, unless a drain or an upgrade is about to move them anyway. */
 export async function moveKeys(
   { handoffs: { departures } }: MovingThread,
   cells: readonly (Cell | undefined)[],
   to: number,
   until: number,
 ): Promise<KeysMoved> {
-  if (departures.evacuations > 0) return 'evacuating'
   const moves = cells.filter(cell => cell !== undefined).map(cell => departures.move(cell.address, cell, to, until))
   const absent = [...cells.keys()].filter(at => cells[at] === undefined)
   return { absent, needsRetry: (await Promise.allSettled(moves)).some(isWorthRetrying) }

@@ -44,16 +44,6 @@ export function readHandoff(
   const head = words[base + 1]!
   const op = words[base + 4]! & 0xffff
   const last = words[base + 8]!
-  const state = (base + moveFrame.HANDOFF_WORDS) * 4
-  const at = state + (op === moveFrame.OFFER ? last : 0)
-  const list = (to: RefReceiver): unknown => {
-    if ((head & 3) === PACKED) return core.platform.codec.decode(bytes, at, end, to)
-    return readPrimitives(bytes, at, (head >>> 2) & 63)
-  }
-  const arrived = {
-    state: { bytes, start: state, end: at },
-    rest: list as ReceivedSnapshot['rest'],
-  } satisfies ReceivedSnapshot
   return {
     op,
     address,
@@ -62,7 +52,16 @@ export function readHandoff(
     about: words[base + FIRST_SENDER]!,
     kind: moveFrame.FENCE_KINDS[last] ?? 'way',
     from,
-    value: () => (op === moveFrame.OFFER ? arrived : list(core)),
+    value() {
+      const start = (base + moveFrame.HANDOFF_WORDS) * 4
+      const at = start + (op === moveFrame.OFFER ? last : 0)
+      const list = (to: RefReceiver): unknown => {
+        if ((head & 3) === PACKED) return core.platform.codec.decode(bytes, at, end, to)
+        return readPrimitives(bytes, at, (head >>> 2) & 63)
+      }
+      if (op !== moveFrame.OFFER) return list(core)
+      return { state: { bytes, start, end: at }, rest: list as ReceivedSnapshot['rest'] } satisfies ReceivedSnapshot
+    },
   }
 }
 

@@ -9,7 +9,10 @@ import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import {
   type ReceivedSnapshot,
+  AS,
   FEED,
+  PARENT,
+  WATCHERS,
   packState,
   type SnapshotMetadata,
   moveFailure,
@@ -19,7 +22,7 @@ import type { Source } from '../behaviors/definition.ts'
 import { Cell } from '../turns/cell.ts'
 import { type ActorId, type TroupeError, messageOf } from '../errors.ts'
 import { UserTimer, Watch } from '../turns/self-calls.ts'
-import { isRemoteBehavior, protocolOf, withOptionsOf } from '../behaviors/by-name.ts'
+import { isRemoteBehavior, protocolOf, type RemoteBehavior, withOptionsOf } from '../behaviors/by-name.ts'
 import { queueEnd } from '../turns/end-notices.ts'
 import { pipesOf } from '../turns/pipes.ts'
 import { type Packed, SHARES } from '../platform.ts'
@@ -28,12 +31,14 @@ import { stateFrom, UpgradeRefused } from '../behaviors/registry.ts'
 import { takeDormant, whilePacking } from '../turns/kept-work.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 import { restoreStandingWork, type StandingWorkData } from '../supervision/standing-work.ts'
+import { BARE_KEY_ITEMS } from '../frames/move-frame.ts'
 import { Parcel } from '../frames/frame.ts'
 import { withWatcher } from '../turns/watchers.ts'
 import { refExpander } from './ref-lists.ts'
 
-/** Positions in SnapshotMetadata. */
-const [PARENT, WATCHERS, AS] = [7, 10, 13] as const
+/** The keys of a batch share one description of their behavior, so it is parsed and loaded only once. */
+const protocols = new WeakMap<RemoteBehavior, Protocol>()
+const loadedBehaviors = new WeakMap<RemoteBehavior, Promise<LoadedBehavior>>()
 
 /** The arriving actors whose relatives all ran on the source. That thread reports their end, unless it is lost. */
 export const withRelativesAtSource = new WeakSet<Cell>()
@@ -51,22 +56,23 @@ export function unpack(
   const cell = new Cell(core, address, 'arriving', undefined, undefined)
   const list = withHeader(cell, rest(cell), sourceThread)
   const [from, number] = list as SnapshotMetadata
-  const sourceProtocol = isRemoteBehavior(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(number!)
+  if (isRemoteBehavior(from) && !protocols.has(from)) protocols.set(from, protocolOf(core, from[1]))
+  const sourceProtocol = isRemoteBehavior(from) ? protocols.get(from)! : core.behaviors.protocol(number!)
   const loaded = core.upgrades.known(sourceProtocol)
   const plain = from === undefined || (isRemoteBehavior(from) && !('inner' in from[0]))
   if (loaded !== undefined && plain) return populateCell(cell, loaded, sourceProtocol, list, state)
   const stateCopy = Parcel.retained(state.bytes, state.start, state.end)
   if (state.bytes[state.start] === SHARES) stateCopy.pins = core.platform.sharing!.pinsOf(state.bytes, state.end)
-  const behaviorSource = sourceOf(core, from, sourceProtocol)
-  return load(core, address, behaviorSource, sourceProtocol, isRemoteBehavior(from)).then(loadedBehavior =>
+  return load(core, address, from, sourceProtocol).then(loadedBehavior =>
     populateCell(cell, loadedBehavior, sourceProtocol, list, stateCopy),
   )
 }
 /** Completes the metadata of a key that arrives in a batch. */
 function withHeader(cell: Cell, list: readonly unknown[], sourceThread: number): readonly unknown[] {
-  if (typeof list[0] !== 'string') return list
-  const [behavior, shard, as] = threadOf(cell).handoffs.batches.read(sourceThread, list[1], list[0])
-  const full = list as SnapshotMetadata
+  const isBare = list.length === BARE_KEY_ITEMS
+  if (!isBare && typeof list[0] !== 'string') return list
+  const [behavior, shard, as] = threadOf(cell).handoffs.batches.read(sourceThread, list[1], String(list[0]))
+  const full = (isBare ? [...list, 0, 0, true] : list) as SnapshotMetadata
   full[0] = behavior
   full[PARENT] = shard
   full[WATCHERS] = [shard, ...(full[WATCHERS] ?? [])]
@@ -185,14 +191,15 @@ export function upgradeInPlace(cell: Cell): TroupeError | undefined {
 async function load(
   core: MovingThread,
   address: Address,
-  from: Source,
+  from: SnapshotMetadata[0],
   sourceProtocol: Protocol,
-  isFromRemoteNode: boolean,
 ): Promise<LoadedBehavior> {
   try {
-    return await (isFromRemoteNode
-      ? core.upgrades.take(from, sourceProtocol)
-      : core.upgrades.load(from, sourceProtocol))
+    if (!isRemoteBehavior(from)) return await core.upgrades.load(sourceOf(core, from, sourceProtocol), sourceProtocol)
+    const take = (): Promise<LoadedBehavior> => core.upgrades.take(sourceOf(core, from, sourceProtocol), sourceProtocol)
+    if (!loadedBehaviors.has(from)) loadedBehaviors.set(from, take())
+    const loaded = await loadedBehaviors.get(from)!
+    return core.upgrades.replaces(loaded) ? await take() : loaded
   } catch (error) {
     throw moveFailure(
       address,

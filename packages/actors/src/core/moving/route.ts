@@ -427,10 +427,11 @@ export class Route<Held = unknown> {
    * Queries the actor's location if another thread may know it. Each sweep repeats the query until an update arrives.
    */
   ask(): void {
-    const { self, epoch, guessed, blockedByLossOf, needsLookup } = this
+    const { self, epoch, guessed, blockedByLossOf } = this
+    if (!guessed && !(blockedByLossOf >= 0 && this.needsLookup)) return
     const to = this.replacementOf(this.threadId)
     // A lost thread's replacement does not ask itself where the actor is: it waits for the other threads' reports.
-    if (to !== self && (guessed || (blockedByLossOf >= 0 && needsLookup))) this.#emit({ do: 'ask', to, epoch }, this)
+    if (to !== self) this.#emit({ do: 'ask', to, epoch }, this)
   }
   /**
    * Resumes sending the frames that wait because a thread on their way was lost, if the actor's location or that

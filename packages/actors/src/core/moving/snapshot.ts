@@ -16,7 +16,7 @@ import { type SelfCall, type TimerData, UserTimer, type Watch, type WatchData } 
 import { type RemoteBehavior, toRemoteBehavior } from '../behaviors/by-name.ts'
 import { withoutHandlers } from '../behaviors/succession.ts'
 import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
-import type { PackedActor } from '../frames/move-frame.ts'
+import { BARE_KEY_ITEMS, type PackedActor } from '../frames/move-frame.ts'
 import { FIRST_REMOTE_THREAD, MAX_REMOTE_FRAME_BYTES, type Packed } from '../platform.ts'
 import { whilePacking } from '../turns/kept-work.ts'
 import { dataOf, type PipeData } from '../turns/pipes.ts'
@@ -70,6 +70,12 @@ export type SnapshotMetadata = [
   areRelativesAtSource?: true | undefined,
 ]
 
+/** Positions in SnapshotMetadata. */
+export const PARENT = 7
+export const WATCHERS = 10
+export const AS = 13
+const INIT = 6
+
 /** A received snapshot: the borrowed bytes of the state, and a function that decodes the metadata for the new cell. */
 export interface ReceivedSnapshot {
   readonly state: Packed
@@ -118,7 +124,7 @@ function packed(cell: Cell, to: number, rest: readonly unknown[]): PackedActor {
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
   const write = to < FIRST_REMOTE_THREAD ? packPlain : packForRemoteNode
-  const sealed = rest.every(isPlain) ? undefined : copyBytes(write(rest, cell))
+  const sealed = rest.length === BARE_KEY_ITEMS || rest.every(isPlain) ? undefined : copyBytes(write(rest, cell))
   const state = packState(cell, moveFailure, write)
   const bytes = state.end - state.start + (sealed?.length ?? 0)
   if (to < FIRST_REMOTE_THREAD || bytes <= MAX_REMOTE_FRAME_BYTES) return { rest, sealed, state }
@@ -159,7 +165,9 @@ function metadataOf(cell: Cell, to: number, isLastResort: boolean, header: numbe
     (isShortened && areRelativesHere(cell, children)) || undefined,
   ]
   while (rest.at(-1) === undefined) rest.pop()
-  return rest
+  const isBare =
+    isBatched && rest.length === INIT && pinned === true && extra.endedIncarnations + extra.timerCount === 0
+  return isBare ? rest.slice(0, BARE_KEY_ITEMS) : rest
 }
 /** The target has loaded the behavior. Its protocol number identifies it only in this process, and without wrappers. */
 function describeBehavior({ loaded }: Cell, to: number, isLastResort: boolean): SnapshotMetadata {

@@ -110,7 +110,7 @@ const runtimeState: CallSchema = {
 }
 
 /** The schema of the data, other than state, that moves to another node with an actor (core/moving/snapshot.ts). */
-export const snapshotSchema: CallSchema = {
+const fullSnapshot: CallSchema = {
   items: [
     ...[
       { either: ['text' as const, behaviorSchema] },
@@ -132,6 +132,7 @@ export const snapshotSchema: CallSchema = {
   ],
   least: 5,
 }
+export const snapshotSchema: CallSchema = { either: [items('text', 'whole', 'whole'), fullSnapshot] }
 /** The schema of the list of threads that track a moving actor's location. */
 export const subscribersSchema: CallSchema = list('thread')
 /** The schema that validates a serialized error from another node (PackedError in core/errors.ts). */

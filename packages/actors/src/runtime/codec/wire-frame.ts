@@ -308,8 +308,9 @@ export class FrameValidator {
     if ((head & 3) === frame.PRIMITIVES) {
       const max = allowed === 'one' ? 1 : allowed === 'some' || allowed === 'list' ? 63 : 0
       if (count > max || allowed === 'object' || allowed === 'packed') this.#bad('arguments', 1)
-      // Of all arguments that must match a schema, only an empty list of subscribers may arrive as bare primitives.
-      if (schema !== undefined && (schema !== subscribersSchema || count > 0)) this.#bad('arguments', 1)
+      // Of all arguments with a schema, only these may be primitives. The core checks a key's against its header.
+      const bareCount = schema === snapshotSchema ? handoff.BARE_KEY_ITEMS : schema === subscribersSchema ? 0 : -1
+      if (schema !== undefined && count !== bareCount) this.#bad('arguments', 1)
       return this.#scan.primitives(this.#bytes, start, this.#end, count)
     }
     if ((head & 3) !== frame.PACKED || allowed === 'none') this.#bad('arguments', 1)

@@ -17,9 +17,11 @@ export const moveCalls = {
   shift: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
     core.handoffs.departures.shift(ref.address, cellOf(core, ref), to.number, until.at),
   ),
+  /** Moves keys to the thread of their shard, unless a drain or an upgrade is about to move them anyway. */
   moveKeys: byAll(
     [list(shortRefSchema), 'thread', 'moment'],
     (core, [refs, to, until]: [ShortRef[], ThreadNumber, Moment]) => {
+      if (core.handoffs.departures.evacuations > 0) return 'evacuating'
       const cells = refs.map(refExpander()).map(ref => cellOf(core, ref))
       return moveKeys(core, cells, to.number, until.at)
     },
