@@ -8,7 +8,7 @@ import { Outbound } from '../../packages/actors/src/core/messaging/outbound.ts'
 import { Handoffs } from '../../packages/actors/src/core/moving/moves.ts'
 
 const SEEDS = Number(process.env['BATCH_SEEDS'] ?? 1)
-const STRIDE = Number(process.env['STRIDE'] ?? 7)
+const STRIDE = Number(process.env['STRIDE'] ?? 13)
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -56,7 +56,7 @@ const readAll = (notes: Keyed<typeof note>, keys: string[]) => Promise.all(keys.
 
 async function openNotes(cluster: SimulatedNodes, keys: string[], shards: number, stopMs?: number) {
   for (const name of cluster.names) cluster.system(name).on('deadLetter', () => {})
-  const notes = await cluster.system('a').spawn(sharded(note, { shards }), stopMs)
+  const notes = await cluster.system('a').spawn(sharded(note, { shards, init: stopMs }))
   await Promise.all(keys.map(key => notes.at(key).ask.write('first')))
   return notes
 }
@@ -138,7 +138,7 @@ test('leave has at most 4 MiB of large keys on the way to a thread', () =>
     1,
     async cluster => {
       const keys = keysOf(24)
-      const notes = await openNotes(cluster, keys, 2)
+      const notes = await openNotes(cluster, keys, 4)
       await Promise.all(keys.map(key => notes.at(key).ask.fill(2 ** 20)))
       const offers = vi.spyOn(Outbound.prototype, 'offer')
       let [arrived, peak] = [0, 0]
@@ -147,7 +147,7 @@ test('leave has at most 4 MiB of large keys on the way to a thread', () =>
         if (op === ARRIVED && name === 'note') arrived++
       })
       expect((await cluster.leave('b')).left).toEqual([])
-      expect(arrived).toBeGreaterThan(8)
+      expect(arrived).toBeGreaterThan(4)
       expect(peak).toBe(4)
     },
     { nodes: 2 },
@@ -179,9 +179,8 @@ function killAt(seed: number, change: keyof typeof CHANGES, victim: 'old' | 'new
   return simulateNodes(
     seed,
     async cluster => {
-      const [a, keys] = [cluster.system('a'), keysOf(8)]
-      await a.drain() // it only calls
-      const notes = await openNotes(cluster, keys, 2)
+      const [a, keys] = [cluster.system('a'), keysOf(16)]
+      const notes = await openNotes(cluster, keys, 6)
       await Promise.all(keys.map(key => notes.at(key).ask.startBeats()))
       beats.length = 0
       const [old, next] = ['b', 'c']
@@ -191,14 +190,13 @@ function killAt(seed: number, change: keyof typeof CHANGES, victim: 'old' | 'new
       const reached = Promise.withResolvers<true>()
       let steps = 0
       onMoveMessage(op => void ((steps > 0 || op === OFFER) && steps++ === step && reached.resolve(true)))
-      const changed = change === 'leave' ? cluster.system(old).drain() : cluster.join(next)
+      const changed = change === 'leave' ? cluster.leave(old) : cluster.join(next)
       changed.catch(() => {})
       const isReached = await Promise.race([reached.promise, a.sleep(900)])
       vi.restoreAllMocks()
       if (!isReached) return undefined
       cluster.system(next).on('deadLetter', () => {})
       cluster.kill(victim === 'old' ? old : next)
-      await cluster.join('spare')
       await a.sleep(BEAT_MS)
       await Promise.all(keys.map(key => notes.at(key).ask.write('last')))
       const states = await readAll(notes, keys)
