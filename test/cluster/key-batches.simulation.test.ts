@@ -1,5 +1,5 @@
 // A shard's keys move in batches. BATCH_SEEDS=20 STRIDE=1 ends a node at every step of more schedules.
-import { behavior, type Keyed, type Ref } from '@troupe/actors'
+import { after, behavior, type Keyed, type Ref, select } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { afterEach, expect, test, vi } from 'vitest'
@@ -22,13 +22,14 @@ const note = behavior(import.meta, {
   stopping(ctx, why) {
     if (why !== 'moved') return undefined
     ctx.state.hooks.push('stopping')
-    return ctx.state.stopMs === undefined ? undefined : ctx.sleep(ctx.state.stopMs)
+    return ctx.state.stopMs === undefined ? undefined : select({ done: after(ctx.state.stopMs) })
   },
   handlers: {
     write: (ctx, line: unknown) => void ctx.state.lines.push(line),
     writeLater: (ctx, ms: number): void => void ctx.after(ms, 'write', 'timer'),
     startBeats: (ctx): void => void ctx.every(BEAT_MS, 'beat'),
     beat: ctx => void beats.push(ctx.key!),
+    work: async (_ctx, ms: number) => void (await select({ done: after(ms) })),
     fill: (ctx, bytes: number) => void ctx.state.lines.push(new Uint8Array(bytes)),
     spoil: ctx => void ctx.state.lines.push(() => {}),
     greet: (_ctx, to: Ref<{ meet(): void }>) => to.ask.meet(),
@@ -119,6 +120,26 @@ test.each(range(SEEDS * 2))('keys keep their order, timers, refs and watchers th
     { threads: seed % 3 },
   ),
 )
+
+test('a key that is busy for long follows its shard in one move, from a node that has joined', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const [a, keys] = [cluster.system('a'), keysOf(60)]
+      await openNotes(cluster, [], 24)
+      const d = await cluster.join('d')
+      await a.sleep(5_000)
+      const notes = await openNotes(cluster, keys, 24)
+      for (const key of keys) notes.at(key).tell.work(7_000)
+      await a.sleep(100)
+      const moved: string[] = []
+      d.on('moved', ({ key }) => key !== undefined && moved.push(key))
+      await cluster.leave('d')
+      await a.sleep(10_000)
+      expect(new Set((await readAll(notes, moved)).map(({ hooks }) => hooks.length))).toEqual(new Set([3]))
+    },
+    { threads: 2 },
+  ))
 
 test('leave lists a key whose state cannot move, and moves the rest of its batch', () =>
   simulateNodes(

@@ -36,7 +36,12 @@ export async function rebalance(
     const to = { node, thread: threads.take(node) }
     const both = [from, to].map(location => `${location.node} ${location.thread}`)
     const free = Promise.allSettled(both.map(thread => last.get(thread) ?? Promise.resolve()))
-    const moved = free.then(() => (isCancelled() ? undefined : move(shard, to, onTooLarge)))
+    const isDrained = !nodes.some(({ name }) => name === from.node)
+    const moved = free.then(async () => {
+      // A drain may have put the shard on another thread of its node meanwhile. Its keys should not move twice.
+      if (isCancelled() || (isDrained && (await shard.ask.report()).node === node)) return
+      await move(shard, to, onTooLarge)
+    })
     for (const thread of both) last.set(thread, moved)
     moves.push(moved)
   }

@@ -25,6 +25,7 @@ import type { MoveRequest } from '../turns/extra.ts'
 import * as moveFrame from '../frames/move-frame.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import { Departure, forwardRequest } from './departure.ts'
+import { noteLeftNode } from './key-batches.ts'
 import { type LiveRoute, routeOf } from './live-route.ts'
 import { LoadableBehaviors } from './loadable-behaviors.ts'
 import type { MovingThread } from './thread.ts'
@@ -223,7 +224,10 @@ export class Departures {
       this.#postpone(cell, request)
       return false
     }
-    if (!this.#core.handoffs.batches.tryAdmit(cell, request)) return (extra.moving!.isDeparting = false)
+    if (!this.#core.handoffs.batches.tryAdmit(cell, request)) {
+      extra.moving!.isDeparting = false
+      return false
+    }
     if (extra.underWay !== undefined) endSettling(cell)
     this.#leave(cell)
     return true
@@ -348,6 +352,7 @@ export class Departures {
     const ms = core.platform.now() - startedAt
     if (request.to >= FIRST_REMOTE_THREAD) {
       if (core.phase.isLeaving) this.movedOffNode++
+      noteLeftNode(address, request.to)
       if (extra!.name !== undefined) core.names.moved(extra!.name, address, request.to)
       core.outbound.handoff(request.to, address, moveFrame.CONFIRMED, departure.ticket, 0, core.platform.thread)
     }

@@ -4,6 +4,7 @@
 // Invariants:
 // - A header precedes the offers that refer to it, as both are system frames. An offer with another number is refused.
 // - While MAX_BYTES_IN_FLIGHT are on their way to a thread, further shards and keys for it wait, and keep answering.
+import type { Address } from '../actors/address.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { type RemoteBehavior, toRemoteBehavior } from '../behaviors/by-name.ts'
@@ -35,13 +36,21 @@ function isShard(protocol: Protocol): boolean {
 export function isShardedKey({ extra, parent }: Cell): boolean {
   return extra?.as !== undefined && parent !== undefined && isShard(parent.protocol)
 }
+/** Where shards have gone from this node. The route to a shard may be swept before its last key follows. */
+const departedShards = new WeakMap<Address, number>()
+
+export function noteLeftNode(address: Address, to: number): void {
+  if (isShard(address.protocol)) departedShards.set(address, to)
+}
 /** Returns the thread on which a key's shard is known to be live, or undefined for any other actor. */
 export function shardThreadOf(cell: Cell): number | undefined {
   if (!isShardedKey(cell)) return undefined
-  const { routes } = threadOf(cell)
-  const { route } = routes.of(cell.parent!)
-  // This thread retains the shard's cell while its move may be undone.
-  return route?.cell === undefined ? routes.threadIdOf(cell.parent!) : route.self
+  const { routes, platform } = threadOf(cell)
+  const shard = routes.of(cell.parent!)
+  // The route retains the shard's cell while its move may be undone.
+  if ((shard.cell ?? shard.route?.cell) !== undefined) return platform.thread
+  const isLocated = shard.route !== undefined && shard.route.epoch > 0
+  return (isLocated ? undefined : departedShards.get(cell.parent!)) ?? routes.threadIdOf(shard)
 }
 export function takesBatches({ nodes }: MovingThread, thread: number): boolean {
   return thread >= FIRST_REMOTE_THREAD && supports(nodes.releaseOf(thread), 'keyBatches')

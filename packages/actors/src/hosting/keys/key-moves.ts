@@ -4,6 +4,7 @@ import type { ActorRef } from '../../core/actors/ref.ts'
 import { isWorthRetrying } from '../../core/moving/evacuation.ts'
 import { takesBatches } from '../../core/moving/key-batches.ts'
 import { threadOf } from '../../core/moving/thread.ts'
+import { supports } from '../../core/peers/release.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
 
@@ -11,7 +12,7 @@ const MAX_BATCH_KEYS = 256
 
 /** How many actors `fetchKeys` takes at once. A request may be forwarded to any node, so all must know batches. */
 export function keysPerFetch(ctx: Sends): number {
-  return receiver(ctx).core.nodes.lacking('keyBatches') === undefined ? MAX_BATCH_KEYS : 1
+  return receiver(ctx).core.nodes.hosting.every(({ release }) => supports(release, 'keyBatches')) ? MAX_BATCH_KEYS : 1
 }
 
 /** `retry`: some keys may come at a later attempt. `evacuating`: their thread is sending all its actors away by itself. */
