@@ -95,8 +95,7 @@ export class Audience {
   #update(member: Member, events?: readonly FeedEvent[]): void {
     const { cell, token, subscription } = member
     const history = this.#shared?.history
-    if (history === undefined || !isActive(member)) return
-    if ((subscription.at ||= history.id) === history.id) return
+    if (history === undefined || (subscription.at ||= history.id) === history.id || !isActive(member)) return
     events ??= history.after(history.since(subscription.at).number)
     // An event counts as a use of a key, although its shard does not see this one.
     if (cell.extra!.as !== undefined) cell.extra!.hasCalledItself = true
