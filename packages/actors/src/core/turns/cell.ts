@@ -24,6 +24,10 @@ import type { Turn, TurnContext } from './turn.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import * as turns from './turns.ts'
 import type { MailboxSize } from '../transit.ts'
+import { traitsOf } from '../behaviors/traits.ts'
+
+/** The proxy of a sharded group holds as many asks as this number of mailboxes. */
+const MAILBOXES_PER_PROXY = 4
 
 /** The placeholder for a cell's state before its first incarnation, and between two incarnations. */
 export const NO_STATE: unique symbol = Symbol('no state')
@@ -183,7 +187,13 @@ export class Cell implements LiveActor {
   }
   /** True for an ask behind too many others. Each holds far more memory than its bytes, and would expire anyway. */
   #shedsAsk(queue: Mailbox, head: number): boolean {
-    return (head & ASKED) !== 0 && queue.asks >= this.paced.capacity
+    if ((head & ASKED) === 0 || queue.asks < this.paced.capacity) return false
+    // Until a sharded group's proxy knows the shards, it has the asks for all of them.
+    const servesKeys = this.extra?.group !== undefined && traitsOf(this.address.protocol)?.userKey === undefined
+    return (
+      !servesKeys ||
+      queue.asks >= Math.min(MAILBOXES_PER_PROXY * this.paced.capacity, this.core.platform.transit.capacity)
+    )
   }
   /** Applies the behavior's overflow policy if the queue is full. Returns false if the new message is refused. */
   #makeRoom(queue: Mailbox, head: number, from: From, argument: unknown, bytes: number): boolean {
