@@ -8,8 +8,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { Feed } from '../../packages/actors/src/core/feeds/feed.ts'
 import { config, counts, device } from './devices.ts'
 
-const DIRECT = 1_000
-const KEYS = DIRECT + 100
+const KEYS = 1_100
 const OPTIONS = { threads: 1, steps: 100_000_000 }
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at)
 afterEach(() => void vi.restoreAllMocks())
@@ -18,12 +17,14 @@ const PUBLISHERS = {
   plain: sim => sim.spawn(config),
   persistent: async sim => (await sim.spawn(sharded(persistent(config), { shards: 1 }))).at('one'),
   replicated: sim => sim.spawn(replicated(config, { replicas: 1, durable: false })),
+  'replicated, sharded': async sim =>
+    (await sim.spawn(sharded(replicated(config, { replicas: 1, durable: false }), { shards: 1 }))).at('one'),
 } satisfies Record<string, (sim: Simulation) => Promise<Ref<typeof config>>>
 const HOSTS = Object.keys(PUBLISHERS) as (keyof typeof PUBLISHERS)[]
 
 /** Starts all keys. Returns a function that lists their distinct histories. */
-async function startKeys(sim: Simulation, init: Ref<typeof config>, { idle = Infinity } = {}) {
-  const devices = await sim.spawn(sharded(device, { init, idle, shards: 4 }))
+async function startKeys(sim: Simulation, init: Ref<typeof config>, { idle = Infinity, isStored = false } = {}) {
+  const devices = await sim.spawn(sharded(isStored ? persistent(device) : device, { init, idle, shards: 4 }))
   const histories = async (): Promise<string[]> => {
     await sim.sleep(1_000)
     return [...new Set(await Promise.all(range(KEYS).map(key => devices.at(`${key}`).ask.read())))]
@@ -33,17 +34,18 @@ async function startKeys(sim: Simulation, init: Ref<typeof config>, { idle = Inf
   return histories
 }
 
-test.for(HOSTS)('a %s publisher gets 1,001 subscriptions from a thread, and two requests in 10 idle seconds', host =>
+test.for(HOSTS)('a %s publisher gets a limited number of subscriptions, and two requests in 10 idle seconds', host =>
   simulate(
     1,
     async sim => {
+      const direct = host.startsWith('replicated') ? 100 : 1_000
       const requests = vi.spyOn(Feed.prototype, 'follow')
       const publisher = await PUBLISHERS[host](sim)
       await publisher.ask.set(0)
       const histories = await startKeys(sim, publisher)
-      expect(requests.mock.calls.length).toBe(DIRECT + 1)
+      expect(requests.mock.calls.length).toBe(direct + 1)
       await sim.sleep(10_000)
-      expect(requests.mock.calls.length).toBe(DIRECT + 3)
+      expect(requests.mock.calls.length).toBe(direct + 3)
       await publisher.ask.set(1, 2)
       expect(await histories()).toEqual(['1,2'])
     },
@@ -79,6 +81,20 @@ test('each key gets each event once, through an upgrade that replaces its thread
       const publisher = await sim.spawn(config)
       const histories = await startKeys(sim, publisher)
       await Promise.all([sim.upgrade(new URL('../under-way/unrelated.ts', import.meta.url)), publisher.ask.set(1)])
+      await publisher.ask.set(2)
+      expect(await histories()).toEqual(['1,2'])
+    },
+    OPTIONS,
+  ))
+
+test('each persistent key gets each event once, also from the next actor of a publishing key', () =>
+  simulate(
+    1,
+    async sim => {
+      const publisher = await PUBLISHERS.persistent(sim)
+      const histories = await startKeys(sim, publisher, { isStored: true })
+      await publisher.ask.set(1)
+      await publisher.stop()
       await publisher.ask.set(2)
       expect(await histories()).toEqual(['1,2'])
     },

@@ -4,8 +4,10 @@
 // Invariants:
 // - Both kinds have the publisher's event ids, so a subscription can continue on any thread and in any release.
 // - Except after a loss, a subscription that lacks no event gets no message, and so keeps no key awake.
+import { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { FOLLOW, HEARD } from '../behaviors/built-in.ts'
+import { traitsOf } from '../behaviors/traits.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { subscribe } from './actor-subscriptions.ts'
@@ -15,6 +17,8 @@ import type { FeedThread } from './thread.ts'
 
 /** How many subscriptions of a thread go to one publisher directly, and so keep their order with its other messages. */
 const MAX_DIRECT_SUBSCRIPTIONS = 1_000
+/** The same for a replicated publisher, where each costs entries in the log of every replica. */
+const MAX_LOGGED_SUBSCRIPTIONS = 100
 /** How long the request for a shared subscription may wait, as behind those of the direct ones. */
 const SUBSCRIBE_DEADLINE_MS = 60_000
 
@@ -37,8 +41,9 @@ export class Audience {
   constructor(core: FeedThread) {
     this.#core = core
   }
-  get isFull(): boolean {
-    return this.#direct.length >= MAX_DIRECT_SUBSCRIPTIONS
+  mustShare({ to }: SubscriptionWire): boolean {
+    const isReplicated = to instanceof RoutedRef && [to, to.group].some(one => traitsOf(one.protocol)?.tellBatches)
+    return this.#direct.length >= (isReplicated ? MAX_LOGGED_SUBSCRIPTIONS : MAX_DIRECT_SUBSCRIPTIONS)
   }
   add(member: Member): void {
     if (member.subscription.isShared !== true) return void this.#direct.push(member)

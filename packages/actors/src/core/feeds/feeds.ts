@@ -205,7 +205,11 @@ export class ThreadFeeds {
     if (recorded !== undefined)
       throw recorded.refused('event.follow', 'each replica would follow; let another actor do that, and tell this one')
     const args = hearing.args.map(arg => cell.core.copyFor(arg, cell))
-    follow(cell, { ...hearing, args, ...(this.#audiences.get(hearing.to.id)?.isFull && { isShared: true }) })
+    follow(cell, {
+      ...hearing,
+      args,
+      ...(this.#audiences.get(hearing.to.id)?.mustShare(hearing) && { isShared: true }),
+    })
   }
   /** Registers the subscription of a local actor, so that it is renewed periodically. */
   register(cell: Cell, token: number, subscription: SubscriptionWire): void {
