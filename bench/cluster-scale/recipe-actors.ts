@@ -23,7 +23,7 @@ const changed = event('changed')
 export const config = behavior(import.meta, {
   name: 'config',
   state: () => ({}),
-  handlers: { change: ctx => changed.emit(ctx) },
+  handlers: { change: ctx => changed.emit(ctx), ping: () => {} },
 })
 
 export const device = behavior(import.meta, {
@@ -33,6 +33,8 @@ export const device = behavior(import.meta, {
     if (why !== 'moved') changed.follow(ctx, ctx.state.publisher, 'count')
   },
   handlers: {
+    /** Resolves once the publisher has this key's subscription. */
+    confirm: ctx => ctx.state.publisher.ask.ping(),
     count: ctx => void ctx.state.events++,
     read: ctx => ({ events: ctx.state.events, node: environmentOf(ctx).node! }),
   },

@@ -11,6 +11,8 @@ import { CALL_DEADLINE_MS, type RecipeName, type Round, type Settings } from './
 
 const KEYS_PER_SHARD = 300
 const POLL_INTERVAL_MS = 100
+/** The first event could overtake the subscriptions of the keys that start last, so these wait for theirs. */
+const CONFIRMED_KEYS = 200
 const IDLE_MS = 2_000
 
 const shardsFor = ({ size }: Settings): number => Math.min(Math.max(64, Math.ceil(size / KEYS_PER_SHARD)), 4_096)
@@ -56,6 +58,7 @@ const broadcast =
     const emit = oncePerRound(() => publisher.ask.change())
     return async (index, round) => {
       if (round.number > 1) await emit(round)
+      else if (index >= round.count - CONFIRMED_KEYS) await devices.at(`key ${index}`).ask.confirm()
       for (const until = performance.now() + CALL_DEADLINE_MS; ; await sleep(POLL_INTERVAL_MS)) {
         const { events, node } = await devices.at(`key ${index}`).ask.read()
         if (events === round.number - 1) return node

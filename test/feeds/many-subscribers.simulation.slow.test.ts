@@ -5,7 +5,7 @@ import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { afterEach, expect, test, vi } from 'vitest'
-import { Feed } from '../../packages/actors/src/core/feeds/feed.ts'
+import { Feed } from '../../packages/actors/test/fixtures/feed-internals.ts'
 import { config, counts, device } from './devices.ts'
 
 const KEYS = 1_100
