@@ -24,7 +24,6 @@ const BACKOFF = 5
 
 export const feeder = goroutine(import.meta, 'feeder', async (_ctx, base: string, count: number, out: Sender<Job>) => {
   for (let n = 1; n <= count; n++) await out.send({ url: `${base}/${n}`, tries: 0 })
-  out.close()
 })
 
 export const worker = goroutine(import.meta, 'worker', async (ctx, jobs: Receiver<Job>, results: Sender<Result>) => {
@@ -91,7 +90,6 @@ export const dispatcher = goroutine(
       }
     } finally {
       jobs.close() // so the workers end
-      outcomes.close() // and the program's loop over them
     }
   },
 )
@@ -115,16 +113,14 @@ const { server, requests } = flakyServer()
 await new Promise<void>(listening => server.listen(0, '127.0.0.1', listening))
 const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 
-const fresh = system.channel<Job>({ capacity: 16 })
+const fresh = system.produce<Job>(out => feeder(base, 100, out), { capacity: 16 })
 const jobs = system.channel<Job>({ capacity: 16 })
 const results = system.channel<Result>({ capacity: 16 })
-const outcomes = system.channel<Result>({ capacity: 16 })
 const team = [1, 2, 1, 2, 1, 2].map(n => system.go(worker(jobs, results), { on: thread(n) }))
-const dispatched = system.go(dispatcher(fresh, jobs, results, outcomes))
-system.go(feeder(base, 100, fresh))
+const outcomes = system.produce(dispatcher, fresh, jobs, results)
 
 const all = await Array.fromAsync(outcomes)
-await Promise.all([dispatched, ...team].map(({ done }) => done))
+await Promise.all(team.map(({ done }) => done))
 await system.close()
 server.close()
 

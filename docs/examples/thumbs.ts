@@ -57,7 +57,6 @@ interface Thumbnail {
 
 export const lister = goroutine(import.meta, 'lister', async (_ctx, folder: string, names: Sender<string>) => {
   for (const name of await readdir(folder)) await names.send(name)
-  names.close()
 })
 
 export const thumbnailer = goroutine(
@@ -96,9 +95,8 @@ async function draw(name: string, light: (x: number, y: number) => number) {
   await writeFile(join(folder, `${name}.ppm`), encoded({ width, height, pixels }))
 }
 
-const names = system.channel<string>({ capacity: 16 })
+const names = system.produce<string>(out => lister(folder, out), { capacity: 16 })
 const made = system.channel<Thumbnail>()
-system.go(lister(folder, names))
 const team = [1, 2, 1].map(n => system.go(thumbnailer(folder, names, made, 32), { on: thread(n) }))
 const ends = Promise.allSettled(team.map(({ done }) => done)).then(() => made.close()) // as Go's WaitGroup
 

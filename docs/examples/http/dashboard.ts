@@ -1,6 +1,6 @@
 // A live dashboard. Machines report by plain HTTP. Pages see figures as they change, hear each alarm, and can read all
 // rows as a stream.
-import { behavior, createSystem, event, takes } from '@troupe/actors'
+import { behavior, createSystem, event, goroutine, type Sender, takes } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway, serve } from '@troupe/actors/http'
 import { z } from 'zod'
@@ -10,11 +10,16 @@ const Reading = z.object({
   load: z.number().min(0).max(1),
   at: z.date().default(() => new Date()),
 })
+type Reading = z.infer<typeof Reading>
 export const alarm = event<{ machine: string; load: number }>('alarm')
+
+export const sendAll = goroutine(import.meta, 'sendAll', async (_ctx, readings: Reading[], rows: Sender<Reading>) => {
+  for (const reading of readings) await rows.send(reading)
+})
 
 export const plant = behavior(import.meta, {
   name: 'plant',
-  state: () => ({ readings: [] as z.infer<typeof Reading>[] }),
+  state: () => ({ readings: [] as Reading[] }),
   handlers: {
     report: takes(Reading, (ctx, reading) => {
       ctx.state.readings.push(reading)
@@ -25,15 +30,7 @@ export const plant = behavior(import.meta, {
       return [...last].toSorted(([, a], [, b]) => b - a).slice(0, count)
     }),
     // a channel's receiver leaves as a stream, as fast as the page reads it
-    all(ctx) {
-      const rows = ctx.channel<z.infer<typeof Reading>>({ capacity: 16 })
-      const { readings } = ctx.state
-      void (async () => {
-        for (const reading of readings) await rows.send(reading)
-        rows.close()
-      })()
-      return rows.receiver
-    },
+    all: ctx => ctx.produce(sendAll, ctx.state.readings),
   },
   options: { busiest: { readonly: true }, all: { readonly: true } },
 })
