@@ -1,4 +1,4 @@
-// Shields, jobs and services, with the folder of the guesses replaced by code that throws.
+// Shields, jobs, services and producers, with the folder of the guesses replaced by code that throws.
 import {
   behavior,
   type Channel,
@@ -8,6 +8,7 @@ import {
   type Ref,
   Refusal,
   select,
+  type Sender,
   type Task,
   thread,
 } from '@troupe/actors'
@@ -66,6 +67,7 @@ const OPERATIONS: Record<string, (ctx: GoContext, props: Props) => Promise<unkno
 const OF_GOROUTINES: typeof OPERATIONS = {
   ...OPERATIONS,
   'ctx.sleep': nap,
+  'ctx.produce': ctx => Array.fromAsync(ctx.produce(out => call(nap, out))),
   'ctx.go': ctx => ctx.go(call(nap)).done,
   'ctx.goAll': ctx => ctx.goAll([call(nap), call(nap)], { on: [thread(0), node('a')] }),
 }
@@ -124,6 +126,18 @@ describe('ctx.shield', () => {
       await sim.sleep(100)
       await Promise.all([end(ref, task, cluster), sim.sleep(2 * WORK_MS)])
       expect([notes, reports]).toEqual([['idle', 'job'], []])
+    }),
+  )
+  test.for(['ctx.go', 'ctx.goAll', 'ctx.produce'])('completes %s in the child of a service that moves', name =>
+    staged(async sim => {
+      const [ref, child] = [await ownerOnB(sim), twice(name)]
+      await ref.ask.start(
+        codeOf(ctx => ctx.go(scripted(child)).done),
+        { kind: 'service' },
+      )
+      await sim.sleep(WORK_MS / 2)
+      await Promise.all([ref.move(node('a')), sim.sleep(3 * WORK_MS)])
+      expect([notes, reports]).toEqual([['job', 'cleanup', 'cancelled'], []])
     }),
   )
 
@@ -261,3 +275,50 @@ test('ref.stop() turns queued starts into dead letters', () =>
     await ref.stop().then(() => sim.sleep(2 * WORK_MS))
     expect(reports).toEqual(['stopped'])
   }))
+test('a start that is queued after ref.stop() becomes a dead letter', () =>
+  staged(async sim => {
+    const ref = await ownerOnB(sim)
+    const queueNext = (ctx: GoContext) => ctx.go(call(nap), { localName: 'next', kind: 'job', queue: true })
+    await ref.ask.start(
+      codeOf(ctx => nap(ctx).finally(() => ctx.shield(() => queueNext(ctx)))),
+      { kind: 'job' },
+    )
+    await ref.stop().then(() => sim.sleep(2 * WORK_MS))
+    expect(reports).toEqual(['stopped'])
+  }))
+
+describe('produce', () => {
+  const twoRows = codeOf(async (ctx, out: Sender<number>) => {
+    try {
+      await out.send(1)
+      await nap(ctx)
+      await out.send(2)
+    } catch {
+      await ctx.shield(() => nap(ctx).then(() => note('cleanup')))
+    }
+  })
+  test.for([
+    ['a move', [1, 2, 'end']],
+    ['a leave', [1, 2, 'end']],
+    ['a stop of the actor', [1, 'cleanup', 'ActorStopped']],
+  ] as const)('after %s, a streamed reply gives %j', ([ending, expected]) =>
+    staged(async (sim, cluster) => {
+      const ref = await ownerOnB(sim)
+      const reply = codeOf(async ctx => ctx.produce(out => scripted(twoRows, out)))
+      const rows = (await ref.ask.inHandler(reply, undefined)) as AsyncIterable<number>
+      const read = Array.fromAsync(rows, note).then(
+        () => note('end'),
+        (error: Error) => note(error.name),
+      )
+      await sim.sleep(100)
+      await Promise.all([ENDINGS[ending]!(ref, undefined as never, cluster), read])
+      expect([notes, reports]).toEqual([expected, []])
+    }),
+  )
+  test("a reader's break stops a producer of system.produce, whose shield completes", () =>
+    staged(async sim => {
+      for await (const row of sim.produce(out => scripted(twoRows, out), { on: node('b') })) if (row === 1) break
+      await sim.sleep(2 * WORK_MS)
+      expect([notes, reports]).toEqual([['cleanup'], []])
+    }))
+})

@@ -50,7 +50,7 @@ import { TaskWait } from './task-wait.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'
 import { runUnnested } from '../supervision/trampoline.ts'
 import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
-import { shieldOf, warnOfCutCleanup } from '../turns/shields.ts'
+import { shieldOf, type Shields, warnOfCutCleanup } from '../turns/shields.ts'
 
 /** Throws InvalidCall unless a received start request is consistent: `go` for a goroutine, `spawn` for an actor. */
 export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: unknown): void {
@@ -122,6 +122,8 @@ export class GoroutineRunner {
   mailbox: Channel | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
   readonly #by: Cell | undefined
+  /** Set if a shield of a goroutine on this thread has started this one, directly or through others. */
+  readonly #shieldsAbove: Shields | undefined
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
   #outcome: GoroutineOutcome | undefined = undefined
@@ -148,7 +150,9 @@ export class GoroutineRunner {
     this.cell = cell
     this.owner = owner
     this.#by = by
-    this.isExplicit = by?.extra?.run?.isExplicit === true
+    const starter = by?.extra?.run as GoroutineRunner | undefined
+    this.isExplicit = starter?.isExplicit === true
+    this.#shieldsAbove = starter && (shieldOf(by!) === undefined ? starter.#shieldsAbove : by!.turn?.shields)
     this.#servesMessage = cell.parent !== undefined && by?.turn?.after === undefined
     this.ended = new Promise((resolve, reject) => {
       this.#resolve = resolve
@@ -160,9 +164,12 @@ export class GoroutineRunner {
   get args(): readonly unknown[] {
     return this.#args ?? (Array.isArray(this.cell.init) ? this.cell.init.slice(0, -1) : [])
   }
+  get hasBegun(): boolean {
+    return this.#senders !== undefined
+  }
   get hasEndedByItself(): boolean {
     const isUndisturbed = (this.stopped ?? this.#cut) === undefined && !this.isUnfinished
-    return this.#isComplete || (this.#senders !== undefined && isUndisturbed)
+    return this.#isComplete || (this.hasBegun && isUndisturbed)
   }
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
   bodySignal(ofActor: AbortSignal): AbortSignal {
@@ -335,6 +342,8 @@ export class GoroutineRunner {
   /** A goroutine that has yet to begin finds its signal aborted. */
   askToEnd(reason: TroupeError, reachesAll: boolean): void {
     if (this.stopped !== undefined || this.isProducer || !isAlive(this.cell)) return
+    // A supervised goroutine or a group asks all its descendants directly, and does not know of their starters' shields.
+    if (reachesAll && this.#shieldsAbove?.isOpen) return this.#shieldsAbove.afterAll(() => this.askToEnd(reason, true))
     this.#endRequest ??= reason
     this.#bodyAbort?.abort(this.#endRequest)
     // A job's return completes it, so the parts of its work must not end early unless it throws.

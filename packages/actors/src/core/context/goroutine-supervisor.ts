@@ -235,8 +235,8 @@ export class GoroutineSupervisor {
     this.hold()
     for (const entry of this.entries.values()) {
       const { spec, run } = entry.data
-      if (entry.key !== entry.name && spec !== undefined && run === undefined && !isDeparted(this.#cell))
-        this.#core.deadLetters.add(this.#cell.address, spec[0], 'stopped')
+      if (spec !== undefined && run === undefined && !isDeparted(this.#cell))
+        reportIfQueued(this.#cell.address, entry.key, spec[0])
       this.#settle(entry)
     }
   }
@@ -300,6 +300,8 @@ export class GoroutineSupervisor {
     this.onRunEnded(name, id, answer)
     if (isDeparted(this.#cell))
       await Promise.allSettled([calls.supervise(this.#cell.address, name, ['ended', id, answer])])
+    else if (!runner.hasBegun && this.#cell.extra!.supervisor !== this)
+      reportIfQueued(this.#cell.address, name, runner.cell.address.protocol.name)
     spawning.unreportedEnds.delete(id)
   }
   onRunEnded(name: string, runId: string, answer: AdoptionAnswer): void {
@@ -366,6 +368,11 @@ export class GoroutineSupervisor {
 function differ({ core }: Cell, ...specs: [GoroutineSpec, GoroutineSpec]): boolean {
   const [a, b] = specs.map(([name, args]) => describeArguments(core, [name, ...args], MAX_COMPARED_VALUES))
   return a!.text !== b!.text || a!.channels.some((chan, index) => chan !== b!.channels[index])
+}
+
+/** Makes a dead letter of a queued start that will never run, as its actor has stopped or restarted. */
+export function reportIfQueued(actor: Address, key: string, goroutine: string): void {
+  if (key !== nameIn(key)) (actor.protocol.core as ContextThread).deadLetters.add(actor, goroutine, 'stopped')
 }
 
 /** True if the actor's list may have been sent to another thread. */

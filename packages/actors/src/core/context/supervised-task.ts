@@ -23,6 +23,7 @@ import {
   isDeparted,
   nameIn,
   queuedKey,
+  reportIfQueued,
   stoppedOutcome,
   type SupervisedEntry,
 } from './goroutine-supervisor.ts'
@@ -104,7 +105,7 @@ export function answerRequest(
   const entry = supervisor?.entries.get(name)
   switch (request[0]) {
     case 'go':
-      if (!isAlive(cell) || cell.status === 'waiting') return undefined
+      if (!isAlive(cell) || cell.status === 'waiting') return reportIfQueued(actor.address, name, request[1][0])
       if (cell.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
       return void GoroutineSupervisor.of(cell).declare(name, cell.core.copyFor(request[1], cell) as GoroutineSpec)
     case 'ended':
