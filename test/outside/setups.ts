@@ -91,11 +91,20 @@ const METRICS = [
 ]
 const OPTIONAL = [...METRICS, 'ws@8.23.4', 'zod@4.6.7']
 
+/** A shield relies on the runtime's AsyncLocalStorage, and a request to end on its AbortSignal. */
+const background = (name: string, command: string): SetUp => ({
+  name: `${name}-background`,
+  files: { 'background.js': 'background.js' },
+  run: `${command} background.js`,
+  prints: 'up\ndown, up\n1 true, 2 false, 3 false\ndown\n1, 2, 3\nActorStopped',
+})
+
 /** What depends on the operating system and the runtime: threads, the disk, and sockets between processes. */
 function onPlatform(name: string, command: string, shared: Partial<SetUp> = {}): SetUp[] {
   const rows: SetUp[] = [
     { name: `${name}-readme`, run: `${command} first.ts` },
     { name: `${name}-threads`, files: NODE_FILES, run: `${command} node.js`, prints: NODE_PRINTS },
+    background(name, command),
     {
       name: `${name}-disk`,
       files: { ...COUNTER, 'disk.js': 'disk.js' },
@@ -120,6 +129,7 @@ export const setups: readonly SetUp[] = [
   { name: 'node-watch', run: 'timeout 15 node --watch first.js; true', amid: true },
   { name: 'node-24', node: '24', run: 'node first.js' },
   { name: 'node-22', node: '22', run: 'node first.js' },
+  { ...background('node-22', 'node'), node: '22' },
   { name: 'node-22.13', node: '22.13.0', run: 'node first.js' },
   {
     name: 'node-20',
