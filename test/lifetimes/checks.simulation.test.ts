@@ -10,6 +10,7 @@ import {
   checkStandingWork,
 } from './checks.ts'
 import { execute } from './execute.ts'
+import { checkJobs, checkShields } from './explicit-checks.ts'
 import type { History, Span } from './history.ts'
 import type { Program, Step } from './program.ts'
 import { explain, rulesBrokenIn } from './search.ts'
@@ -25,16 +26,32 @@ const programOf = (...steps: Step[]): Program => ({
 })
 const locked = (...body: Step[]): Step => ({ do: 'lock', kind: 'mutex', form: 'using', body })
 const group = (...body: Step[]): Step => ({ do: 'goAll', body: [{ do: 'member', body }] })
-const SOUND = programOf(group(locked({ do: 'sleep', ms: 900 }), locked({ do: 'send' })))
+const queued = (...body: Step[]): Step => ({ do: 'job', isQueued: true, body })
+const SOUND: Program = {
+  ...programOf(group(locked({ do: 'sleep', ms: 900 }), locked({ do: 'send' })), {
+    do: 'ask',
+    actor: 0,
+    handler: 'plain',
+    body: [queued({ do: 'shield', body: [{ do: 'fetch', ms: 20 }] }), queued()],
+  }),
+  isExplicit: true,
+}
+const CUT = new DOMException('cut', 'WorkCut')
 
 type Falsify = (first: (kind: Span['kind']) => Span, history: History) => unknown
 const CASES: [rule: string, check: (history: History) => void, falsify: Falsify][] = [
   ['work fails without a reason', checkCompletion, first => (first('sleep').error = new Error('lost'))],
   ['work runs twice', checkCompletion, first => first('goAll').children.push(first('goAll').children[0]!)],
-  ['work is cut early', checkCuts, first => (first('sleep').error = new DOMException('cut', 'WorkCut'))],
+  ['work is cut early', checkCuts, first => (first('sleep').error = CUT)],
   ['a cancelled wait goes on', checkCancellation, first => (first('goAll').cancelledAt = 0)],
   ['a goroutine outlives its owner', checkCancellation, first => (first('goAll').endedAt = 500)],
   ['a finished job runs again', checkStandingWork, first => first('state').children.push(first('state').children[0]!)],
+  ['a job is lost', checkJobs, first => (first('start').children[0]!.error = CUT)],
+  ['a complete job runs again', checkJobs, first => first('start').children.push({ ...first('start').children[0]! })],
+  ['a job completes without a part of its work', checkJobs, first => (first('fetch').error = CUT)],
+  ['queued jobs run side by side', checkJobs, first => (first('start').children[0]!.endedAt = 2_000)],
+  ['a queued job is dropped without a dead letter', checkJobs, first => first('start').children.pop()],
+  ['shielded work is interrupted', checkShields, first => (first('fetch').error = CUT)],
   ['a lock has too many holders', checkLocks, first => (first('held').endedAt = 2_000)],
   ['a value is lost', checkChannels, (_first, history) => history.received.clear()],
   ['a cancellation restarts an actor', history => checkRestart(history, AbortSignal.abort().reason), () => {}],
@@ -43,6 +60,8 @@ const CASES: [rule: string, check: (history: History) => void, falsify: Falsify]
 test.for(CASES)('the search notices that %s', async ([rule, check, falsify]) => {
   const history = await execute(SOUND)
   expect(history.violations).toEqual([])
+  history.losses.push({ text: 'a loss on another node excuses nothing', node: 'z', from: 0, to: Infinity })
+  for (const span of history.spans) if (span.kind === 'state') delete span.cancelledAt // as before the final stop
   falsify(kind => history.spans.find(span => span.kind === kind)!, history)
   check(history)
   expect(rulesBrokenIn(history)).toContain(rule)

@@ -1,79 +1,23 @@
 // The promises of the manual, as checks of a run's history. Each reports what breaks it with `history.violate`.
-import { ancestorsOf, causesOf, type History, type Span } from './history.ts'
+import { causesOf, type History, type Span } from './history.ts'
 import { LEASE_MS, ON_PURPOSE } from './interpreter.ts'
+import {
+  cancelledSince,
+  codeOf,
+  endOf,
+  GRACE_MS,
+  hasFailed,
+  hasFailedInJob,
+  mayBeCancelled,
+  mayFail,
+  ownersOf,
+  PROPAGATION_MS,
+  wasCut,
+} from './model.ts'
 import { flatten, SEMAPHORE_PERMITS, type StepOf } from './program.ts'
 
-/** How long a request to end may take to reach the last descendant. Each message takes 10 ms at most. */
-const PROPAGATION_MS = 400
-/** How long a stopped goroutine may clean up before its owner goes on without it. */
-const GRACE_MS = 5_000
-/** How long an ask may take that a goroutine makes before it has seen its stop. It may be cleanup. */
-const CLEANUP_MS = 500
 const MAX_BACKOFF_MS = 2_000
 const INTERRUPTIBLE = new Set<Span['kind']>(['sleep', 'fetch', 'receive', 'select', 'send', 'acquire', 'idle'])
-
-const endOf = (span: Span): number => span.endedAt ?? Infinity
-const hasFailed = (span: Span): boolean => span.error !== undefined
-const hasFailedInJob = ({ children }: Span): boolean => children.some(step => step.kind !== 'idle' && hasFailed(step))
-const wasCut = ({ error }: Span): boolean => causesOf(error).some(({ name }) => name === 'WorkCut')
-const isPlainTurn = ({ kind, step }: Span): boolean => kind === 'turn' && (step as StepOf<'ask'>).handler === 'plain'
-/** Returns the span of the handler, piped promise or goroutine that runs a step. */
-const codeOf = (span: Span): Span | undefined =>
-  ancestorsOf(span).find(({ kind }) => ['turn', 'piped', 'goroutine'].includes(kind))
-const hasPiped = (span: Span): boolean =>
-  span.children.some(child => child.kind === 'pipe' || (child.kind !== 'turn' && hasPiped(child)))
-
-/** Returns the time from which the span must be ending, or Infinity. This is the model of the tree of scopes. */
-function cancelledSince(span: Span | undefined): number {
-  if (span === undefined || isPlainTurn(span) || ['piped', 'cleanup'].includes(span.kind)) return Infinity
-  if (span.kind === 'turn' && hasPiped(span)) return Infinity
-  const own = span.cancelledAt ?? Infinity
-  // An actor that is told to stop finishes its turn first.
-  if (span.kind === 'state') return endOf(span)
-  if (span.kind === 'ask' && codeOf(span)?.kind === 'goroutine' && cancelledSince(span.parent) <= span.startedAt)
-    return Math.min(own, span.startedAt + CLEANUP_MS)
-  if (span.kind !== 'go') return Math.min(own, cancelledSince(span.parent))
-  const starter = codeOf(span)
-  const inherited = starter?.kind === 'goroutine' ? cancelledSince(starter) : Infinity
-  const reaches = starter !== undefined && inherited + PROPAGATION_MS < endOf(starter)
-  return Math.min(own, reaches ? inherited : Infinity, ...ownersOf(span).map(endOf))
-}
-/** Returns the groups and the actor that a goroutine must not outlive. */
-function ownersOf(span: Span): Span[] {
-  const ancestors = ancestorsOf(span)
-  const turn = ancestors.findIndex(({ kind }) => kind === 'turn')
-  const groups = ancestors.slice(0, turn < 0 ? undefined : turn).filter(({ kind }) => kind === 'goAll')
-  return span.state ? [...groups, span.state] : groups
-}
-/** True if the program has asked the span to end, or anything that it belongs to. */
-function mayBeCancelled(span: Span | undefined): boolean {
-  if (span === undefined) return false
-  if (span.cancelledAt !== undefined || span.state?.cancelledAt !== undefined) return true
-  if (
-    span.kind === 'go' &&
-    !(span.step as StepOf<'go'>).isAwaited &&
-    ownersOf(span).some(({ kind }) => kind === 'goAll')
-  )
-    return true
-  if (span.kind === 'go' && ancestorsOf(span).some(one => 'isNamed' in one.step && hasFailedInJob(one))) return true
-  return !isPlainTurn(span) && mayBeCancelled(span.parent)
-}
-/** Any upgrade aborts the signals of goroutines that belong to no actor. Only one of their own module stops them. */
-function isEndedByUpgrade({ steps }: History, { error }: Span): boolean {
-  if (String(error).includes('about to end, for an upgrade')) return true
-  return String(error).includes('was stopped') && steps.some(step => step.do === 'upgrade' && !step.isUnrelated)
-}
-/** True if something that the program has done, or has been told of, accounts for the span's failure. */
-function mayFail(history: History, span: Span): boolean {
-  const { step, kind, children, parent } = span
-  if (kind === 'throw' || children.some(hasFailed) || mayBeCancelled(span) || history.losses.length > 0) return true
-  if (wasCut(span) && kind !== 'idle') return true
-  if (span.state === undefined && isEndedByUpgrade(history, span)) return true
-  if (kind === 'idle') return parent!.signalledAt !== undefined
-  if ('on' in step && history.departingNodes.has(step.on[0]))
-    return children.length < (step.do === 'goAll' ? step.body!.length : 1)
-  return 'actor' in step && history.statesOf(step.actor).some(mayBeCancelled)
-}
 
 /** Each job completes once, or its failure has a reason. Call it before the program stops its actors. */
 export function checkCompletion(history: History): void {
@@ -135,7 +79,10 @@ export function checkStandingWork(history: History): void {
         )
           history.violate('a goroutine of started runs beside its predecessor', run)
       // A reported cut also stops the goroutines that are part of a job, so that job counts as unfinished.
-      const mayRepeat = history.losses.length > 0 && flatten(step.body).some(part => ['go', 'goAll'].includes(part.do))
+      const mayRepeat =
+        !history.isExplicit &&
+        history.losses.length > 0 &&
+        flatten(step.body).some(part => ['go', 'goAll'].includes(part.do))
       if (!mayRepeat && runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
         history.violate('a finished job runs again', last!)
       if (mayBeCancelled(state) || !history.isRunning(state) || history.closedNodes.size > 0) continue
@@ -148,7 +95,8 @@ export function checkStandingWork(history: History): void {
         (last!.node !== state.node || last!.version! < state.version!)
       )
         history.violate('a named goroutine does not follow its actor', last!)
-      if ('restarts' in step && last && endOf(last) + MAX_BACKOFF_MS < history.clock.now())
+      const restarts = 'restarts' in step || (history.isExplicit && step.do === 'worker')
+      if (restarts && last && endOf(last) + MAX_BACKOFF_MS < history.clock.now())
         history.violate('a goroutine is not restarted', last)
     }
 }
@@ -220,5 +168,5 @@ export function checkRestart(history: History, error: unknown): void {
 export function checkChannels(history: History): void {
   if (history.closedNodes.size > 0) return
   const missing = [...history.sent.difference(history.received)]
-  if (missing.length > history.deadValues) history.violate('a value is lost', missing.join(', '))
+  if (missing.length > 0) history.violate('a value is lost', missing.join(', '))
 }

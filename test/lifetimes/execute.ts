@@ -12,7 +12,8 @@ import {
   checkRestart,
   checkStandingWork,
 } from './checks.ts'
-import { ancestorsOf, History, type Span } from './history.ts'
+import { checkJobs, checkShields } from './explicit-checks.ts'
+import { ancestorsOf, causesOf, History, type Span } from './history.ts'
 import { type Environment, handlesFor, ignore, LEASE_MS, type Performer, placeOf, runStep } from './interpreter.ts'
 import type * as Code from './performer.ts'
 import type { Program, Step, StepOf } from './program.ts'
@@ -71,7 +72,7 @@ class Execution {
     this.#cluster = cluster
     this.#history = History.current = new History(program, system)
     this.#code = modules.get(cluster ? ON_NODES : FIRST)!
-    for (const one of cluster?.names.map(name => cluster.system(name)) ?? [system]) this.#listen(one)
+    for (const node of cluster?.names ?? ['']) this.#listen(cluster?.system(node) ?? system, node)
   }
 
   async run(): Promise<void> {
@@ -91,6 +92,8 @@ class Execution {
     if (await this.#settle()) {
       checkCompletion(history)
       checkCuts(history)
+      checkJobs(history)
+      checkShields(history)
       checkStandingWork(history)
       for (const error of this.#restarts) checkRestart(history, error)
       // Callers stop first, since a call would wake a key again.
@@ -112,13 +115,19 @@ class Execution {
     checkLocks(history)
   }
 
-  #listen(system: Simulation): void {
+  #listen(system: Simulation, node: string): void {
+    const { faults, losses, clock } = this.#history
+    system.on('fault', ({ decision, error, method }) => {
+      // Piped work that fails because its actor is stopping costs no state.
+      const isAfterStop = decision === 'stop' && causesOf(error).some(({ name }) => name === 'TurnEnded')
+      if (method === 'body') faults.push(String(error))
+      else if (decision !== 'resume' && !isAfterStop) this.#restarts.push(error)
+    })
+    system.on('deadLetter', ({ method, count }) => method.startsWith('routine') && (this.#history.deadStarts += count))
     system.on(
-      'fault',
-      ({ decision, error, method }) => decision !== 'resume' && method !== 'body' && this.#restarts.push(error),
+      'log',
+      ({ text }) => /\bcut\b/.test(text) && losses.push({ text, node, from: clock.now(), to: clock.now() }),
     )
-    system.on('deadLetter', ({ method, count }) => method === 'receive' && (this.#history.deadValues += count))
-    system.on('log', ({ text }) => /\bcut\b/.test(text) && this.#history.losses.push(text))
     system.on('unhandledRejection', ({ error }) => this.#history.violate('a rejection is unhandled', String(error)))
   }
   async #feed(jobs: Channel<string>, signal: AbortSignal): Promise<void> {
@@ -189,7 +198,7 @@ class Execution {
     await this.#system.sleep(ms)
     const history = this.#history
     for (const step of body)
-      if (['ask', 'go', 'goAll', 'stream'].includes(step.do)) await runStep(this.#env, step, parent)
+      if (['ask', 'go', 'goAll', 'stream', 'produce'].includes(step.do)) await runStep(this.#env, step, parent)
       else await history.run(history.begin(step.do, step, parent), () => this.#disturb(step))
   }
   async #disturb(step: Step): Promise<void> {
@@ -208,11 +217,14 @@ class Execution {
     if (step.do === 'join') {
       if (this.#joined.has(node)) return
       this.#joined.add(node)
-      return this.#listen(await cluster!.join(node))
+      return this.#listen(await cluster!.join(node), node)
     }
     const system = cluster?.system(node) ?? this.#system
-    const noteCuts = ({ cut = [], left = [] }: { cut?: readonly unknown[]; left?: readonly unknown[] }): void =>
-      void history.losses.push(...[...cut, ...left].map(one => JSON.stringify(one)))
+    const from = history.clock.now() + ('deadline' in step ? step.deadline / 2 : 0)
+    const noteCuts = ({ cut = [], left = [] }: { cut?: readonly unknown[]; left?: readonly unknown[] }): void => {
+      const loss = { text: JSON.stringify({ cut, left }), node, from, to: history.clock.now() }
+      if (cut.length + left.length > 0) history.losses.push({ ...loss, endsActors: left.length > 0 })
+    }
     const startedAt = system.now()
     const rethrowUnexpected = (error: unknown): void => {
       // An upgrade fails if an actor's turn outlasts its deadline.
@@ -229,7 +241,7 @@ class Execution {
     if (step.do === 'leave') noteCuts(await cluster!.leave(node, { deadline: step.deadline }))
     else {
       history.closedNodes.add(node)
-      history.losses.push(`${node} closes`)
+      history.losses.push({ text: `${node} closes`, node, from, to: Infinity, endsActors: true })
       await system.close()
     }
     history.endedNodes.set(node, this.#system.now())

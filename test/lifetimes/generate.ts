@@ -10,6 +10,8 @@ import type { Location, LockKind, Program, Step } from './program.ts'
 interface Position {
   readonly in: 'main' | 'turn' | 'pipe' | 'goroutine'
   readonly depth: number
+  /** True below a handler, unless a goroutine of `started` has asked it. A worker would fill the queue for ever. */
+  readonly mayStartJobs?: boolean
   /** The actors, by number, and the locks that it may wait for, in order. */
   readonly free: readonly (number | 'mutex' | 'semaphore' | 'write')[]
 }
@@ -34,17 +36,27 @@ const KINDS = {
     'stream',
   ],
 } as const
+const EXPLICIT_KINDS = {
+  main: [...KINDS.main, 'ask', 'produce'],
+  turn: [...KINDS.turn, 'shield', 'shield', 'job', 'job', 'job', 'produce'],
+  pipe: KINDS.pipe,
+  goroutine: [...KINDS.goroutine, 'shield', 'shield', 'job', 'produce'],
+} as const
 const MAX_DEPTH = 4
 /** Work and disturbances begin within this time. */
 const WINDOW_MS = 2_000
 
-/** `hasNames: false` leaves out named goroutines, so that the program also runs on a release without them. */
-export function generate(seed: number, hasNames = true): Program {
-  return new ProgramGenerator(seed, hasNames).program()
+/** `unnamed` programs run on 0.5.0, and `named` ones on 0.6.0. `explicit` ones have shields, kinds and producers. */
+export const STYLES = ['unnamed', 'named', 'explicit'] as const
+export type Style = (typeof STYLES)[number]
+
+export function generate(seed: number, style: Style): Program {
+  return new ProgramGenerator(seed, style).program()
 }
 
 class ProgramGenerator {
   readonly #seed: number
+  readonly #isExplicit: boolean
   #counter: number
   readonly #features = new Map<string, boolean>([
     ['io', true],
@@ -55,10 +67,13 @@ class ProgramGenerator {
   readonly #actors: number[]
   readonly #order: Position['free']
 
-  constructor(seed: number, hasNames: boolean) {
+  constructor(seed: number, style: Style) {
+    this.#isExplicit = style === 'explicit'
     this.#seed = seed
     this.#counter = scramble(seed)
-    this.#features.set('names', this.#oneIn(2) && hasNames)
+    this.#features.set('names', this.#oneIn(2) && style === 'named')
+    if (this.#isExplicit)
+      for (const feature of ['shield', 'job', 'fetch', 'once', 'worker']) this.#features.set(feature, true)
     this.#nodes = this.#pick([[], [], [], ['a', 'b'], ['a', 'b'], ['a', 'b', 'c']])
     this.#actors = this.#some(1, 3, actor => actor)
     const unordered = [...this.#actors, 'mutex', 'semaphore', 'write'] as const
@@ -72,17 +87,22 @@ class ProgramGenerator {
       .map(actor => this.#spawn(actor))
       .toReversed()
     const work = this.#some(1, 4, () => this.#work()).flat()
-    const disturbances = this.#some(0, 3, () => ({ ms: this.#below(WINDOW_MS), body: [this.#disturbance()] }))
+    const disturbances = this.#some(this.#isExplicit ? 1 : 0, 3, () => ({
+      ms: this.#below(this.#isExplicit ? WINDOW_MS / 2 : WINDOW_MS),
+      body: [this.#disturbance()],
+    }))
     const timed = [...work, ...disturbances].toSorted((a, b) => a.ms - b.ms).map((one): Step => ({ do: 'at', ...one }))
-    return { seed: this.#seed, nodes: this.#nodes.length, capacity: this.#pick([0, 1, 4]), body: [...spawns, ...timed] }
+    const [nodes, capacity] = [this.#nodes.length, this.#pick([0, 1, 4])]
+    return { seed: this.#seed, nodes, capacity, isExplicit: this.#isExplicit, body: [...spawns, ...timed] }
   }
 
   #spawn(actor: number): Step {
     const free = this.#after(this.#order, actor)
-    const job = (): Step[] => this.#body({ in: 'goroutine', depth: MAX_DEPTH - 1, free })
+    const job = (): Step[] =>
+      this.#body({ in: 'goroutine', depth: MAX_DEPTH - (this.#isExplicit ? 2 : 1), free, mayStartJobs: false })
     const named = <T>(...forms: T[]): T | false => {
       const form = this.#pick(forms)
-      return !this.#oneIn(4) && this.#has('names') && form
+      return (this.#isExplicit || (!this.#oneIn(4) && this.#has('names'))) && form
     }
     const body: Step[] = []
     if (this.#oneIn(3))
@@ -101,7 +121,7 @@ class ProgramGenerator {
           { isNamed: true, restarts: true },
           { isNamed: true, isBegunByHandler: true },
         ),
-        body: job(),
+        body: this.#isExplicit && this.#oneIn(2) ? [{ do: 'shield', body: job() }] : job(),
       })
     const isKey = this.#nodes.length > 0 && actor === 0 && this.#oneIn(4)
     return { do: 'spawn', actor, ...(!isKey && { on: this.#location() }), hasStopping: !isKey && this.#oneIn(3), body }
@@ -109,7 +129,7 @@ class ProgramGenerator {
 
   /** An ask that is aborted may have a twin, whose caller keeps waiting. */
   #work(): { ms: number; body: Step[] }[] {
-    const ms = this.#below(WINDOW_MS / 2)
+    const ms = this.#below(WINDOW_MS / (this.#isExplicit ? 8 : 2))
     const step = this.#step({ in: 'main', depth: 0, free: this.#order })
     if (step.do !== 'ask' || step.abortAfter === undefined || this.#oneIn(2)) return [{ ms, body: [step] }]
     const { abortAfter: _, ...twin } = structuredClone(step)
@@ -124,12 +144,12 @@ class ProgramGenerator {
   }
   #step(position: Position): Step {
     for (;;) {
-      const kind = this.#pick(KINDS[position.in])
+      const kind = this.#pick((this.#isExplicit ? EXPLICIT_KINDS : KINDS)[position.in])
       const step = this.#has(kind) ? this.#tryStep(kind, position) : undefined
       if (step !== undefined) return step
     }
   }
-  #tryStep(kind: (typeof KINDS)[Position['in']][number], position: Position): Step | undefined {
+  #tryStep(kind: (typeof EXPLICIT_KINDS)[Position['in']][number], position: Position): Step | undefined {
     const { depth, free } = position
     if (kind === 'io' || kind === 'sleep' || kind === 'fetch') return { do: kind, ms: this.#duration() }
     if (kind === 'receive' || kind === 'select' || kind === 'send' || kind === 'throw') return { do: kind }
@@ -143,6 +163,16 @@ class ProgramGenerator {
     switch (kind) {
       case 'pipe':
         return { do: kind, body: body({ in: 'pipe' }) }
+      case 'shield':
+        return { do: kind, body: body({}) }
+      case 'job':
+        return !position.mayStartJobs
+          ? undefined
+          : { do: kind, isQueued: !this.#oneIn(4), body: body({ in: 'goroutine' }) }
+      case 'produce': {
+        const [hidesStop, readerBreaks] = [this.#oneIn(2), this.#oneIn(4)]
+        return { do: kind, ...on, hidesStop, readerBreaks, body: body({ in: 'goroutine' }) }
+      }
       case 'finally':
         return { do: kind, cleanup: this.#pick(['send', 'sleep', 'lock']), body: body({}) }
       case 'lock': {
@@ -154,7 +184,8 @@ class ProgramGenerator {
         if (typeof resource !== 'number') return undefined
         const handler = this.#pick(['plain', 'cancellable', 'reading'])
         const options = position.in === 'turn' && this.#oneIn(2) ? { isShared: true as const } : abort
-        return { do: kind, actor: resource, handler, ...options, body: body({ in: 'turn', free: rest }) }
+        const turn = body({ in: 'turn', free: rest, mayStartJobs: position.mayStartJobs ?? true })
+        return { do: kind, actor: resource, handler, ...options, body: turn }
       }
       case 'stream':
         return typeof resource === 'number' ? { do: kind, actor: resource, rows: 3, ms: this.#duration() } : undefined

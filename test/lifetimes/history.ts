@@ -5,7 +5,18 @@ import type { Simulation } from '@troupe/actors/testing'
 import { flatten, type Program, type Step } from './program.ts'
 
 /** Besides steps, spans stand for the code that steps start, and for the parts of a step. */
-type SpanKind = Step['do'] | 'main' | 'state' | 'turn' | 'goroutine' | 'piped' | 'idle' | 'cleanup' | 'acquire' | 'held'
+type SpanKind =
+  | Step['do']
+  | 'main'
+  | 'state'
+  | 'start'
+  | 'turn'
+  | 'goroutine'
+  | 'piped'
+  | 'idle'
+  | 'cleanup'
+  | 'acquire'
+  | 'held'
 
 /** One execution of a step. A span of the kind `state` lasts from an actor's start to its restart or stop. */
 export interface Span {
@@ -18,6 +29,8 @@ export interface Span {
   /** The `state` span of the actor for which the code runs. */
   readonly state: Span | undefined
   node: string
+  /** For a `stream`: the node of its producer. */
+  producerNode?: string
   /** The version of the code of an actor or goroutine. */
   version?: number
   readonly startedAt: number
@@ -33,6 +46,16 @@ export interface Span {
   readonly lifetime?: AbortController
 }
 
+/** A report that work on a node was cut between two times, or the close of a node. */
+interface Loss {
+  readonly text: string
+  readonly node: string
+  readonly from: number
+  readonly to: number
+  /** True if actors have ended with the node. */
+  readonly endsActors?: boolean
+}
+
 export class History {
   /** That of the run in progress. */
   static current: History
@@ -40,8 +63,12 @@ export class History {
   readonly steps: Step[]
   readonly spans: Span[] = []
   readonly violations: string[] = []
-  /** The reports that work was cut, and the closes of nodes. */
-  readonly losses: string[] = []
+  readonly isExplicit: boolean
+  readonly losses: Loss[] = []
+  /** The errors that `fault` events have reported for goroutines. */
+  readonly faults: string[] = []
+  /** How many queued starts are reported as dead letters. */
+  deadStarts = 0
   /** The nodes that have begun to drain, leave or close; those of them that close; and when each has ended. */
   readonly departingNodes = new Set<string>()
   readonly closedNodes = new Set<string>()
@@ -49,13 +76,12 @@ export class History {
   /** The values of the two channels. */
   readonly sent = new Set<string>()
   readonly received = new Set<string>()
-  /** How many values were on their way to a receiver that was stopped, and are reported as dead letters. */
-  deadValues = 0
   readonly sharedAsks = new Map<string, { readonly span: Span; readonly reply: Promise<void> }>()
   readonly clock: Pick<Simulation, 'now' | 'sleep'>
 
   constructor(program: Program, clock: History['clock']) {
     this.steps = flatten(program.body)
+    this.isExplicit = program.isExplicit === true
     this.clock = clock
   }
 

@@ -28,7 +28,7 @@ export const LEASE_MS = 3_000
 export const ON_PURPOSE = 'thrown on purpose'
 
 export type Performer = Record<Handler, (ask: number, handles: Handles) => void> & {
-  rows(count: number, ms: number): { rows: Receiver<number>; state: number }
+  rows(count: number, ms: number): { rows: Receiver<number>; state: number; node: string }
   finished(goroutine: number): void
   begin(step: number): void
   crash(): void
@@ -42,10 +42,10 @@ export interface Handles {
   readonly results?: Sender<string> | undefined
 }
 export interface Environment {
-  readonly ctx: Pick<Scope, 'go' | 'goAll'> & Partial<Pick<GoContext, 'signal' | 'sleep'>>
+  readonly ctx: Pick<Scope, 'go' | 'goAll' | 'produce'> & Partial<Pick<GoContext, 'signal' | 'sleep' | 'shield'>>
   readonly handles: Handles
   /** The goroutine that runs the body of a step, given by its index, for a parent span. */
-  routine(parent: number, step: number, handles: Handles): Start<void>
+  routine(parent: number, step: number, handles: Handles, rows?: Sender<number>): Start<void>
   pipe?(work: Promise<number>): void
 }
 
@@ -95,6 +95,9 @@ async function perform(env: Environment, step: Step, span: Span): Promise<void> 
   else if (step.do === 'lock') await lock(env, step, span)
   else if (step.do === 'finally') await runWithCleanup(env, step, span)
   else if (step.do === 'ask') await ask(env, step, span)
+  else if (step.do === 'shield') await ctx.shield!(() => runBody(env, span))
+  else if (step.do === 'job') startJob(env, step, span)
+  else if (step.do === 'produce') await produce(env, step, span)
   else if (step.do === 'stream') await readStream(env, step, span)
   else if (step.do === 'go') await go(env, step, span)
   else if (step.do === 'goAll') {
@@ -103,8 +106,13 @@ async function perform(env: Environment, step: Step, span: Span): Promise<void> 
   } else throw new Error(ON_PURPOSE)
 }
 
-export function startOf({ routine, handles }: Environment, step: Step, parent: Span): Start<void> {
-  return routine(parent.id, History.current.steps.indexOf(step), handlesFor(step, handles))
+export function startOf(
+  { routine, handles }: Environment,
+  step: Step,
+  parent: Span,
+  rows?: Sender<number>,
+): Start<void> {
+  return routine(parent.id, History.current.steps.indexOf(step), handlesFor(step, handles), rows)
 }
 
 function fetchFor(ms: number, signal: AbortSignal): Promise<void> {
@@ -147,16 +155,49 @@ async function ask({ handles }: Environment, step: StepOf<'ask'>, span: Span): P
   await shared.reply
 }
 
-/** As in Go, a channel stays open if its producer is stopped. So the reader gives up when that actor ends. */
 async function readStream({ handles }: Environment, step: StepOf<'stream'>, span: Span): Promise<void> {
   const history = History.current
-  const { rows, state } = await handles.actors[step.actor]!.ask.rows(step.rows, step.ms)
+  const { rows, state, node } = await handles.actors[step.actor]!.ask.rows(step.rows, step.ms)
+  span.producerNode = node
+  if (history.isExplicit) return await readProduced(rows, step.rows, span)
+  // As in Go, a plain channel stays open if its sender is stopped. So the reader gives up when that actor ends.
   const { signal } = history.spans[state]!.lifetime!
   try {
     for (let row = 0; row <= step.rows; row++)
       if (((await rows.receive({ signal })).value ?? step.rows) !== row) history.violate('a stream loses a row', span)
   } catch (error) {
     if (!signal.aborted || !causesOf(error).includes(signal.reason)) throw error
+  }
+}
+
+async function readProduced(rows: Receiver<number>, count: number, span: Span): Promise<void> {
+  const history = History.current
+  let next = 0
+  for await (const row of rows) {
+    if (row !== next++) history.violate('a stream loses a row', span)
+    if (span.step.do === 'produce' && span.step.readerBreaks) return history.cancel(span)
+  }
+  if (next !== count) history.violate('half a stream looks complete', span)
+}
+
+async function produce(env: Environment, step: StepOf<'produce'>, span: Span): Promise<void> {
+  const rows = env.ctx.produce<number>(out => startOf(env, step, span, out), { on: step.on && placeOf(step.on) })
+  await readProduced(rows, 2, span)
+}
+
+/** A job belongs to its actor, and not to the code that starts it. So its runs go below a span of their own. */
+function startJob(env: Environment, step: StepOf<'job'>, { id, state }: Span): void {
+  const history = History.current
+  const start = history.begin('start', step, state, { state, endedAt: history.clock.now() })
+  try {
+    env.ctx.go(startOf(env, step, start), {
+      localName: step.isQueued ? 'queue' : `job ${id}`,
+      kind: 'job',
+      queue: step.isQueued,
+    })
+  } catch (error) {
+    history.cancel(start)
+    throw error
   }
 }
 
@@ -191,14 +232,17 @@ async function lock(env: Environment, step: StepOf<'lock'>, span: Span): Promise
 
 async function runWithCleanup(env: Environment, step: StepOf<'finally'>, span: Span): Promise<void> {
   const history = History.current
-  try {
-    await runBody(env, span)
-  } finally {
-    await history.run(history.begin('cleanup', step, span), async cleanup => {
+  const cleanUp = (parent: Span): Promise<void> =>
+    history.run(history.begin('cleanup', step, parent), async cleanup => {
       if (step.cleanup === 'send') await send(env.handles, cleanup)
       else if (step.cleanup === 'sleep') await env.ctx.sleep!(20)
       else await mutex(env.handles.locks, 'cleanup').using(ignore, { lease: LEASE_MS })
     })
+  try {
+    await runBody(env, span)
+  } finally {
+    if (!history.isExplicit) await cleanUp(span)
+    else await history.run(history.begin('shield', step, span), shield => env.ctx.shield!(() => cleanUp(shield)))
   }
 }
 

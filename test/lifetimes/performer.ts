@@ -39,19 +39,23 @@ const nodeOf = (ctx: unknown): string => sites(ctx as Ctx)[0]!.name
 export const routine: Environment['routine'] = goroutine(
   import.meta,
   `routine${suffix}`,
-  async (ctx, parentId: number, index: number, handles: Handles) => {
+  async (ctx, parentId: number, index: number, handles: Handles, rows?: Sender<number>) => {
     const history = History.current
     const [parent, step] = [history.spans[parentId]!, history.steps[index]!]
     const state = parent.kind === 'state' ? parent : parent.state
     const env = { ctx, handles, routine }
     try {
       await history.run(history.begin('goroutine', step, parent, { node: nodeOf(ctx), version, state }), async span => {
+        if (rows) await rows.send(0)
         await (step.do === 'worker' ? runWorker(env, step, span) : runBody(env, span))
+        if (rows) await rows.send(1)
+        // A job that reads its aborted signal is complete all the same.
+        if (step.do === 'job' && ctx.signal.aborted) span.signalledAt = history.clock.now()
         if (step.do === 'once') await handles.actors[(state!.step as StepOf<'spawn'>).actor]!.ask.finished(span.id)
       })
     } catch (error) {
       if (step.do === 'member') history.cancel(parent)
-      throw error
+      if (!(step.do === 'produce' && step.hidesStop && ctx.signal.aborted)) throw error
     }
   },
 )
@@ -96,7 +100,8 @@ function begin(ctx: Ctx, index: number): void {
   const step = steps[index] as StepOf<'worker' | 'once'>
   const actors = { ...state.handles.actors, [(steps[state.step] as StepOf<'spawn'>).actor]: selfOf(ctx) }
   const start = startOf({ ctx, handles: { ...state.handles, actors }, routine }, step, spans[state.span]!)
-  if (step.isNamed) ctx.go(start, { localName: step.do, restart: 'restarts' in step })
+  if (History.current.isExplicit) ctx.go(start, { localName: step.do, kind: step.do === 'once' ? 'job' : 'service' })
+  else if (step.isNamed) ctx.go(start, { localName: step.do, restart: 'restarts' in step })
   else if (step.do === 'worker' || !state.isFinished) ctx.go(start)
 }
 
@@ -133,9 +138,11 @@ const definition = {
       if (span.state!.id === ctx.state.span) ctx.state.isFinished = true
     },
     rows(ctx: Ctx, count: number, ms: number) {
+      const origin = { state: ctx.state.span, node: nodeOf(ctx) }
+      if (History.current.isExplicit) return { rows: ctx.produce<number>(out => produce(out, count, ms)), ...origin }
       const rows = ctx.channel<number>({ capacity: count })
       ctx.go(produce(rows.sender, count, ms))
-      return { rows: rows.receiver, state: ctx.state.span }
+      return { rows: rows.receiver, ...origin }
     },
     crash() {
       throw new Error(ON_PURPOSE)

@@ -11,7 +11,7 @@ type Operation =
   /** `sleep` is `ctx.sleep`, `fetch` is I/O that takes `ctx.signal`, and `io` cannot be interrupted. */
   | { do: 'sleep' | 'fetch' | 'io'; ms: number }
   /** The main program feeds the channel that `receive` and `select` read, and collects what `send` sends. */
-  | { do: 'receive' | 'select' | 'send' | 'throw' | 'pipe' }
+  | { do: 'receive' | 'select' | 'send' | 'throw' | 'pipe' | 'shield' }
   | { do: 'lock'; kind: LockKind; form: 'using' | 'acquire' }
   /** Runs `body`, and then cleans up, whether that has failed or not. */
   | { do: 'finally'; cleanup: 'send' | 'sleep' | 'lock' }
@@ -19,6 +19,10 @@ type Operation =
   | { do: 'ask'; actor: number; handler: Handler; abortAfter?: number; isShared?: true }
   /** Reads a streamed reply to its end. */
   | { do: 'stream'; actor: number; rows: number; ms: number }
+  /** Reads a producer that sends one row before `body` and one after it. With `hidesStop`, it returns if it is stopped. */
+  | { do: 'produce'; on?: Location; hidesStop: boolean; readerBreaks: boolean }
+  /** Starts a supervised job, under a name of its own or in its actor's one queue, and does not wait for it. */
+  | { do: 'job'; isQueued: boolean }
   | { do: 'go'; on?: Location; isAwaited: boolean; stopAfter?: number }
   /** Each step of `body` is a `member`. */
   | { do: 'goAll'; on?: Location; limit?: number; abortAfter?: number }
@@ -47,6 +51,8 @@ export interface Program {
   /** With 0, the program is one process, and no cluster. */
   readonly nodes: number
   readonly capacity: number
+  /** If true, each named goroutine has a `kind`, each cleanup has a shield, and each stream comes from `produce`. */
+  readonly isExplicit?: boolean
   readonly body: Step[]
 }
 

@@ -1,5 +1,5 @@
 // Random programs keep the promises of checks.ts. SEEDS says how many run; main.ts explains single seeds.
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { execute } from './execute.ts'
 import { generate } from './generate.ts'
 import type { Step } from './program.ts'
@@ -7,16 +7,19 @@ import { explain, rulesBrokenIn } from './search.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 300)
 /** Seeds that have shown faults, such as those in README.md. They always run. */
-const KNOWN_SEEDS = [
-  95, 130, 150, 229, 232, 298, 379, 386, 391, 462, 477, 553, 624, 925, 972, 1_645, 2_214, 4_354, 4_753,
-]
+const KNOWN_SEEDS = {
+  named: [95, 130, 150, 229, 232, 298, 379, 386, 391, 462, 477, 553, 624, 925, 972, 1_645, 2_214, 4_354, 4_753],
+  explicit: [48, 89, 137],
+}
 
-const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEEDS }, (_, index) => index + 1)])
+describe.for(['named', 'explicit'] as const)('in the %s style', style => {
+  const seeds = new Set([...KNOWN_SEEDS[style], ...Array.from({ length: SEEDS }, (_, index) => index + 1)])
 
-test.for([...seeds])('the program of seed %i keeps the rules of lifetimes', async seed => {
-  const program = generate(seed)
-  const [rule] = rulesBrokenIn(await execute(program))
-  expect(rule && (await explain(program, rule))).toBeUndefined()
+  test.for([...seeds])('the program of seed %i keeps the rules of lifetimes', async seed => {
+    const program = generate(seed, style)
+    const [rule] = rulesBrokenIn(await execute(program))
+    expect(rule && (await explain(program, rule))).toBeUndefined()
+  })
 })
 
 test.for([0, 1])("a leave waits for a goroutine that another node's goroutine has left on thread %i", async thread => {

@@ -10,6 +10,8 @@ export const rulesBrokenIn = ({ violations }: History): string[] => [
 export async function explain(program: Program, rule: string, showsSpans = false): Promise<string> {
   const smallest = await shrink(program, async smaller => rulesBrokenIn(await execute(smaller)).includes(rule))
   const history = await execute(smallest)
-  const spans = showsSpans ? [...history.spans.slice(0, 60).map(span => history.describe(span)), ...history.losses] : []
+  const spans = showsSpans
+    ? [...history.spans.slice(0, 60).map(span => history.describe(span)), ...history.losses.map(({ text }) => text)]
+    : []
   return [print(smallest), ...history.violations.slice(0, 3).map(text => `✗ ${text}`), ...spans].join('\n')
 }
