@@ -137,13 +137,14 @@ export class Drain {
   #targetOf(cell: Cell): number | undefined {
     const { nodes, platform, peers, directory, routes } = this.#core
     const thread = shardThreadOf(cell)
+    if (thread === undefined) return this.#pickTarget(cell)
     if (thread === platform.thread) {
       const shard = directory.at(routes.of(cell.parent!))
       const why = shard && this.#staying.get(shard)
       if (why !== undefined) this.#staying.set(cell, why)
       return undefined
     }
-    if (thread === undefined || peers.hasLost(thread) || this.#refusals.has(cell)) return this.#pickTarget(cell)
+    if (peers.hasLost(thread) || this.#refusals.has(cell)) return this.#pickTarget(cell)
     return thread < FIRST_REMOTE_THREAD || nodes.infoOf(thread)?.state === 'up' ? thread : this.#pickTarget(cell)
   }
   /** Picks a target thread among the nodes that can host an actor: on the `chosen` one, or else round-robin. */
