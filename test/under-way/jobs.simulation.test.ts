@@ -60,7 +60,7 @@ async function endDuring(sim: Simulation, jobs: number[], end: Way): Promise<{ m
   for (const number of [0, 1]) {
     const queue = sim.channel<number>({ capacity: 2 })
     for (const job of jobs) await queue.send(job)
-    await (await sim.spawn(consumer, undefined, { on: thread(number) })).ask.begin(queue, books.at('shop') as never)
+    await (await sim.spawn(consumer, undefined, { on: thread(number) })).ask.begin(queue, books.at('shop'))
   }
   await sim.sleep(100)
   const startedAt = sim.now()
@@ -87,4 +87,29 @@ describe.each(Object.entries(PLACES))('in %s', (_, place) => {
     place(async sim => expect((await endDuring(sim, [], () => sim.leave({ deadline: 0 }))).logs).toEqual([])))
   test('close() does not wait for a job', () =>
     place(async sim => expect((await endDuring(sim, [HOUR_MS], () => sim.close())).ms).toBeLessThan(500)))
+})
+
+const shielded = goroutine(import.meta, 'shielded', async (ctx: GoContext, book: Ref<typeof ledger>, ms: number) => {
+  for (;;) {
+    await ctx.sleep(1)
+    await ctx.shield(() => ctx.sleep(ms).then(async () => (stored = await book.ask.record())))
+  }
+})
+describe.each(Object.entries(PLACES))('in %s', (_, place) => {
+  test.for([
+    ['close', {}, 2_000, 1],
+    ['close', OPTIONS, 8_000, 1],
+    ['leave', OPTIONS, 8_000, 1],
+    ['close', OPTIONS, HOUR_MS, 0],
+  ] as const)('%s(%j) during a ctx.shield of %i ms stores %i result', ([way, options, ms, count]) =>
+    place(async sim => {
+      const { logs } = await endDuring(sim, [], async () => {
+        const books = await sim.spawn(sharded(persistent(ledger), { shards: 1 }))
+        sim.go(shielded(books.at('shop'), ms), { on: thread(1) })
+        await sim.sleep(100)
+        await sim[way](options)
+      })
+      expect([stored, logs]).toEqual([count, count > 0 ? [] : [expect.stringContaining('ctx.shield')]])
+    }),
+  )
 })

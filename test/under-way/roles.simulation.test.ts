@@ -19,13 +19,13 @@ const parts = { state: () => ({}), started: (ctx: Context<object>) => void onSta
 const owner = behavior(import.meta, { name: 'owner', ...parts })
 const noted = behavior(import.meta, { name: 'noted', ...parts, stopping: (_ctx, why) => note(why) })
 
-const spawning = (of: typeof noted | typeof owner, started?: typeof onStarted) => (sim: Simulation) => {
+const spawning = (of: typeof owner, started?: typeof onStarted) => (sim: Simulation) => {
   onStarted = started
   return sim.spawn(of, undefined, ON_WORKER)
 }
 const ROLES: Record<string, (sim: Simulation) => unknown> = {
   actor: spawning(noted),
-  'actor with work': spawning(noted, ctx => ctx.pipe(new Promise<void>(() => {}), 'wake' as never)),
+  'actor with work': spawning(noted, ctx => ctx.pipe(new Promise<void>(() => {}), 'wake')),
   key: async sim => (await sim.spawn(sharded(noted, { shards: 1 }))).at('k').ask.wake(),
   service: spawning(noted, ctx => pinToNode(ctx)),
   'supervised goroutine': spawning(owner, ctx => ctx.go(endless(), { localName: 'work' })),

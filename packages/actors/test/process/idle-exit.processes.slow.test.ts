@@ -30,6 +30,12 @@ const WORK = `TROUPE
       get: ctx => ctx.state.count,
     },
   })
+  export const owner = behavior(import.meta, {
+    name: 'owner',
+    state: () => ({}),
+    handlers: { begin: (ctx, ms) => void ctx.go(reporter(ms), { localName: 'job' }) },
+  })
+  export const reporter = goroutine(import.meta, 'reporter', (ctx, ms) => ctx.sleep(ms).then(() => console.log('finished')))
   export const cell = behavior(import.meta, {
     name: 'cell',
     state: () => ({ value: 0 }),
@@ -37,7 +43,7 @@ const WORK = `TROUPE
   })`
 
 async function linesOf(main: string): Promise<string[]> {
-  const imports = `TROUPE\nimport { cell, counter, job, sleeper, slow } from './work.js'`
+  const imports = `TROUPE\nimport { cell, counter, job, owner, sleeper, slow } from './work.js'`
   const { stdout, stderr } = await runIn(project({ 'work.js': WORK, 'main.js': `${imports}\n${main}` }), 'main.js')
   expect(stderr).toBe('')
   return stdout.split('\n')
@@ -184,4 +190,19 @@ test('with allowExitOnIdle: false, a shared system outlives a closed server', as
     ${CLOSE_SERVER}
     setTimeout(() => (console.log('alive'), process.exit()), 1_500).unref()`
   expect(await linesOf(main)).toEqual(['alive'])
+})
+
+test('an idle exit does not wait for a supervised goroutine', async () => {
+  const main = `${creating('threads: 0')}
+    await (await system.spawn(owner)).ask.begin(12_000)
+    console.log('begun')`
+  expect(await linesOf(main)).toEqual(['begun'])
+})
+
+test("a shared system's close() in a signal listener lets a supervised goroutine finish", async () => {
+  const main = `const actors = sharedSystem(import.meta, { threads: 0 }, system => system.spawn(owner))
+    process.on('SIGTERM', () => actors.close())
+    await (await actors()).ask.begin(1_000)
+    process.kill(process.pid, 'SIGTERM')`
+  expect(await linesOf(main)).toEqual(['finished'])
 })

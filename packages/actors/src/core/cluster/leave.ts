@@ -117,6 +117,7 @@ export async function leaveNode(
   const [first] = await Promise.all([drained, stepsEnded, jobsEnded])
   const { copiesMs } = stageTimes({ at: until, isFirm: true }, core.platform.now())
   const keepDisk = finishCopies && !ending.isOvertaken() ? await finishCopies(copiesMs) : undefined
+  await new Close(core, ending).finishShields() // they may call keys, which cannot start from the last drain on
   const { moved, left, cut = [] } = await drainNode(core, ending, { ...order, stage: 'last' })
   if (!ending.isOvertaken()) logLosses(core, left)
   const lost = left.filter(one => one.lost).length

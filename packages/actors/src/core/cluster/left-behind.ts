@@ -76,7 +76,7 @@ function describeEnd(cell: Cell, why: string): Left[] {
 /** Lists an actor and its descendants, as far as they lose their state with an ancestor. */
 export async function lostTree(core: ClusterThread, cell: Cell | undefined, why: string): Promise<Left[]> {
   if (cell === undefined) return []
-  await undefined // a tree may be deeper than the stack
+  await Promise.resolve() // a tree may be deeper than the stack
   const below = await Promise.all((cell.extra ? childrenOf(cell) : []).map(child => askForTree(core, child, why)))
   return describeEnd(cell, why)
     .filter(({ lost }) => lost)

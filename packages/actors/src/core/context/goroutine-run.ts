@@ -313,7 +313,7 @@ export class GoroutineRunner {
   // ── stop ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Asks the goroutine to stop: rejects its waits, aborts its signal and starts the grace period. */
-  interrupt(): void {
+  interrupt(graceMs = CLOSE_GRACE_MS): void {
     const { cell } = this
     if (this.stopped !== undefined || cell.status !== 'running') return
     const core = threadOf(cell)
@@ -332,7 +332,7 @@ export class GoroutineRunner {
       scope.cancelWaits()
       beginStopping(cell, 'stopped', undefined)
     })
-    core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
+    core.timers.set(this.#grace, core.platform.now() + graceMs)
     scope.cancel(stopped, () => {
       this.#afterShields(() => this.#started.forEach(task => void task.stop()))
       cell.context?.abort(stopped)

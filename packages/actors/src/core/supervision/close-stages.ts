@@ -1,7 +1,7 @@
 // One thread's part in closing a system. close.ts, on the main thread, starts each stage.
 //
-// The stages are: steps and jobs; begin; stop and settle for each behavior with a `stopping` hook, newest first;
-// finish; cut off; close resources.
+// The stages are: steps and jobs; shields; begin; stop and settle for each behavior with a `stopping` hook,
+// newest first; finish; cut off; close resources.
 //
 // Invariants:
 // - While hooks run, all other actors still serve, so a hook can use them to save its state.
@@ -20,6 +20,8 @@ import { beginStopping, requestStop, stopped } from './lifecycle.ts'
 import { stopAll } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 
+/** After a shield has ended, its goroutine may open another to clean up. So the close checks at this interval. */
+const SHIELD_POLL_MS = 5
 const SYSTEM_ENDS = 'its system shuts down'
 const JOB_WAS_CUT =
   'did not end in time for the shutdown, and was cut; pass its ctx.signal to the wait between two jobs, or raise the deadline'
@@ -29,6 +31,8 @@ export type CloseRequest =
   | { readonly stage: 'steps'; readonly withinMs: number }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
   | { readonly stage: 'jobs'; readonly until: number; readonly movedUntil: number }
+  /** The thread stops the goroutines that have open shields, and replies when those shields have ended or were cut. */
+  | { readonly stage: 'shields'; readonly until: number }
   /** Begins the close. The reply lists this thread's behaviors with `stopping` hooks, and their stop order (rank). */
   | { readonly stage: 'begin' }
   | { readonly stage: 'stop'; readonly rank: number; readonly graceMs: number }
@@ -55,6 +59,8 @@ export type CloseRequest =
 export class CloseStages {
   readonly #core: SupervisionThread
   readonly #hooked = new Set<Cell>()
+  /** The goroutines that are inside `ctx.shield`. Like hooks, they need the other actors. */
+  readonly #shielded = new Set<Cell>()
   /**
    * The actors whose `stopping` hook was still to run when the system began to close. Only their stops count as
    * progress, because traffic may start and stop other actors for ever.
@@ -78,21 +84,26 @@ export class CloseStages {
 
   // ── what the life cycle reports ───────────────────────────────────────────────────────────────────────────────
 
-  /** How many actors of this thread have a `stopping` hook that has not ended. */
+  /** How many actors of this thread have a `stopping` hook that has not ended, or an open shield. */
   get pendingHooks(): number {
-    return this.#hooked.size
+    return this.#hooked.size + this.#shielded.size
+  }
+  trackShields(cell: Cell, isOpen: boolean): void {
+    if (isOpen && cell.extra!.run !== undefined) this.#shielded.add(cell)
+    else this.#shielded.delete(cell)
+    this.#core.platform.publishHooks?.(this.pendingHooks)
   }
   /** Starts to track an actor's `stopping` hook, once the actor has a state on this thread. */
   track(cell: Cell): void {
     // A closing system does not wait for the `stopping` hook of a group's proxy: proxies have no state to save.
     if (cell.loaded!.behavior.stopping === undefined || cell.extra?.group !== undefined) return this.untrack(cell)
     this.#hooked.add(cell)
-    this.#core.platform.publishHooks?.(this.#hooked.size)
+    this.#core.platform.publishHooks?.(this.pendingHooks)
   }
   /** Stops tracking an actor that has stopped or left this thread. */
   untrack(cell: Cell): void {
     if (this.#hooked.size === 0 || !this.#hooked.delete(cell)) return
-    this.#core.platform.publishHooks?.(this.#hooked.size)
+    this.#core.platform.publishHooks?.(this.pendingHooks)
     const { isStoppingAll, isRetired } = this.#core.phase
     if (this.#hookedAtBegin.delete(cell) || isStoppingAll || isRetired) this.#progress++
   }
@@ -130,6 +141,8 @@ export class CloseStages {
         return this.#finishSteps(request.withinMs)
       case 'jobs':
         return this.#finishJobs(request.until, request.movedUntil)
+      case 'shields':
+        return this.#finishShields(request.until)
       case 'begin':
         return this.#begin()
       case 'stop':
@@ -169,6 +182,17 @@ export class CloseStages {
     }
     await emptyThread(this.#core, 'jobs', { why: SYSTEM_ENDS, deadlines: [until, movedUntil], advance })
     return hadJobs
+  }
+  async #finishShields(until: number): Promise<void> {
+    const { directory, platform, routes } = this.#core
+    while (this.#shielded.size > 0 && platform.now() < until) {
+      for (const cell of this.#shielded) {
+        if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
+        cell.extra!.run!.interrupt(until - platform.now())
+        requestStop(cell, false)
+      }
+      await this.#core.sleep(SHIELD_POLL_MS)
+    }
   }
   /** Reports the jobs that have outlasted the stage `jobs`, as their goroutines are about to be stopped. */
   cutJobs(): void {

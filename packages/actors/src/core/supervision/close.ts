@@ -63,6 +63,7 @@ export async function stopActors(core: SupervisionThread, ending: Ending): Promi
   const hadHooks = close.hasHooks
   if (ending.finishesJobs) await Promise.all([close.finishSteps(), new Close(core, ending).finishJobs()])
   else if (hadHooks) await close.finishSteps()
+  await close.finishShields()
   if (hadHooks || close.hasHooks) await close.stopHooked()
   await close.finish()
   const unnamed = hadHooks || close.hasHooks ? await close.cutOff('all') : 0
@@ -151,6 +152,14 @@ export class Close {
   }
   #areSilent(threads: readonly number[], ms: number): boolean {
     return threads.every(thread => this.#silentMs.get(thread)! > ms + PROGRESS_INTERVAL_MS)
+  }
+
+  /** Stops the goroutines that are inside `ctx.shield`, and lets those shields end while all actors still serve. */
+  async finishShields(): Promise<void> {
+    if (!this.hasHooks) return
+    const { jobsMs, silenceMs } = this.#times
+    const shields = { stage: 'shields', until: this.#core.platform.now() + jobsMs } as const
+    await this.#ask(this.#responsive, shields, (_, waiting) => this.#areSilent(waiting, silenceMs))
   }
 
   /** Stops the actors with `stopping` hooks, one behavior at a time, and waits until their messages are handled. */

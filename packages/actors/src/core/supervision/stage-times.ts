@@ -34,7 +34,7 @@ export interface StageTimes {
   /** How long a drain waits for work that a cut can abort, and for promises and turns, which it cannot. */
   readonly workMs: number
   readonly promisesMs: number
-  /** What supervised goroutines get for their current jobs. Even after the deadline, an idle one has time to return. */
+  /** What goroutines get for their jobs, and again for shields. Even after the deadline, an idle one has time to return. */
   readonly jobsMs: number
   /** What the steps of workflows get, and how much longer their threads get for storing the runs. */
   readonly stepsMs: number

@@ -123,7 +123,7 @@ interface Body {
   trackDone(task: object, done: Promise<unknown>): Promise<unknown>
   begin(): void
   /** Asks the goroutine to stop. */
-  interrupt(): void
+  interrupt(graceMs?: number): void
   /** Makes the coming stop Troupe's doing, with this cause. Returns false if it was cut before. */
   cut(cause: TroupeError): boolean
   /** Called after the goroutine's actor has stopped. `error` is the cause of the stop, if there is one. */

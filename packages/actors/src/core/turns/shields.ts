@@ -36,12 +36,13 @@ export class Shields {
     outer()?.makeExplicit()
     waits.openShield(shield)
     this.#open.add(shield)
+    this.#cell.core.closeStages.trackShields(this.#cell, true)
     try {
       return await runWith(platform, { shield }, work)
     } finally {
       waits.closeChild(shield, outer())
       this.#open.delete(shield)
-      if (!this.isOpen) for (const then of this.#postponed.splice(0)) then()
+      if (!this.isOpen) this.#onAllEnded()
     }
   }
   /** Calls `then` as soon as no shield is open. */
@@ -57,6 +58,10 @@ export class Shields {
     cell.core.stateChecks.warnOnce(cell, text)
     for (const shield of this.#open) cell.extra!.waits!.closeChild(shield)
     this.#open.clear()
+    this.#onAllEnded()
+  }
+  #onAllEnded(): void {
+    this.#cell.core.closeStages.trackShields(this.#cell, false)
     for (const then of this.#postponed.splice(0)) then()
   }
 }
