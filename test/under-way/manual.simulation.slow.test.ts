@@ -30,7 +30,6 @@ const ROW_OF_MEMBER: Record<keyof Context, RowName | undefined> = {
   lookup: 'named child with state',
   channel: 'own channel with a value',
   go: 'goroutine',
-  produce: 'goroutine',
   goAll: 'goroutine, result piped',
   produce: 'goroutine',
   run: 'piped run',

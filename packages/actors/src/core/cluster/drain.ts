@@ -28,7 +28,7 @@ const NODE_DISCOVERY_MS = 100
 const COMMIT_GRACE_MS = 1_000
 
 /** The result of draining one thread. `busy`: the thread had a movable actor, or a move was in progress. */
-export type ThreadDrainResult = [moved: number, busy: boolean, cut: Cut[]]
+export type ThreadDrainResult = [moved: number, busy: boolean, cut: Cut[], isLate: boolean]
 
 export class Drain {
   readonly #core: ClusterThread
@@ -44,6 +44,7 @@ export class Drain {
   readonly #seen = new Set<Cell>()
   /** True if an actor was moving to or from this thread during the drain. */
   #sawMove = false
+  #isLate = false
   #nextTarget = 0
 
   /** Marks the thread as leaving. */
@@ -84,7 +85,7 @@ export class Drain {
     for (const [cell, why] of this.#staying) refusalOf.set(cell, why)
     const moved = core.handoffs.departures.movedOffNode
     core.handoffs.departures.movedOffNode = 0
-    return [moved, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
+    return [moved, this.#sawMove || this.#seen.size > this.#staying.size, cuts, this.#isLate]
   }
   async #advance(round: Round): Promise<boolean> {
     const core = this.#core
@@ -95,7 +96,8 @@ export class Drain {
     const here = round.move.filter(cell => !this.#staying.has(cell))
     const { until, cutAt, stage } = this.#order
     const movesEnd = stage === 'drain' ? until : Math.max(cutAt, until - stoppingMs(here.length))
-    if (platform.now() > movesEnd) return true
+    this.#isLate = platform.now() > movesEnd
+    if (this.#isLate) return true
     for (const cell of here) this.#seen.add(cell)
     const isMoving = handoffs.departures.leaving.length + handoffs.arrivals.size > 0
     this.#sawMove ||= isMoving

@@ -86,7 +86,8 @@ export async function drainNode(
     // A lost thread's actors come back on its replacement, where the next round finds them.
     if (silent.length > 0) await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
     const isEmpty = round > 1 && silent.length === 0 && !results.some(([, busy]) => busy)
-    if (!isEmpty && core.platform.now() <= order.until) continue
+    const isLate = core.platform.now() > order.until || results.some(([, , , late]) => late)
+    if (!isEmpty && !isLate) continue
     if (order.stage === 'leave') return { moved, left: [], cut } // the last drain makes the list
     const lists = others.map(thread => leftOn(thread, silent.includes(thread)))
     const left = joinLists(await Promise.all([leftBehind(core, order.stage === 'last'), ...lists]))

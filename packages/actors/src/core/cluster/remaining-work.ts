@@ -95,8 +95,9 @@ export class RemainingWork {
   cut(): void {
     if (!this.#clusterGoesOn) return this.#core.closeStages.cutJobs() // other work stops with its actor, as in a close
     cutLeftWork(this.#core, NODE_LEAVES)
-    for (const cell of this.#core.directory) if (roleOf(cell) === 'pinned key') warnOfDropped(cell, NODE_LEAVES)
-    for (const cell of [...this.#core.directory].filter(isAtWork)) {
+    for (const cell of [...this.#core.directory]) {
+      if (roleOf(cell) === 'pinned key') warnOfDropped(cell, NODE_LEAVES)
+      if (!isAtWork(cell)) continue
       if (cell.extra?.run !== undefined) cutGoroutine(cell, NODE_LEAVES)
       else for (const kind of workOf(cell)) reportCut(cell, kind)
     }

@@ -210,7 +210,7 @@ export class CloseStages {
   }
 
   #startHooks(): void {
-    this.cutJobs()
+    if (!this.#core.phase.isStopping) this.cutJobs()
     this.#core.phase.advance('runHooks')
     for (const { turn, status } of this.#hooked) {
       if (status === 'stopping' && turn !== undefined && turn.slot >= 0) this.#core.timers.clear(turn)

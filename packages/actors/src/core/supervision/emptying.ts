@@ -30,7 +30,8 @@ interface Plan {
 }
 
 export async function emptyThread(core: SupervisionThread, operation: Operation, plan: Plan): Promise<void> {
-  const remaining = new Set(core.directory)
+  const remaining = new Set<Cell>()
+  for (const cell of core.directory) if (actionOf(cell, operation) !== 'stay') remaining.add(cell)
   let changes = 0
   let wake: (() => void) | undefined
   const unobserve = core.directory.observe((cell, isHere) => {

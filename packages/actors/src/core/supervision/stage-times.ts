@@ -71,7 +71,7 @@ export const MIN_LAST_STAGE_MS = 500
 export const MIN_STEP_MS = 1_000
 /** The least time for the store, so that a batch in flight can end. */
 export const MIN_STORE_MS = 250
-const ACTORS_STOPPED_IN_100_MS = 5_000
+const ACTORS_STOPPED_IN_100_MS = 3_000
 const MIN_JOBS_MS = 100
 const MAX_CHANNELS_MS = 2_000
 const OVERTIME_MS = 3_000
