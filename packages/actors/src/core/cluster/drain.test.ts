@@ -32,7 +32,7 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
       threadOf: (name: string) => name,
     },
     handoffs: { departures: { leaving: [], movedOffNode: 0, request }, arrivals: { size: 0 } },
-    platform: { now: () => 0 },
+    platform: { thread: 0, now: () => 0 },
     others: () => [],
     peers: { hasLost: () => false },
     threadIds: { node: (name: string) => `${name}~1` },
