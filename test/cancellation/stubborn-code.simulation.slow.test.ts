@@ -119,3 +119,19 @@ describe.for<[string, capacity: number, usesSignal: boolean, Cleanup]>([
     }),
   )
 })
+
+test.for([
+  ['lets a service ask an actor', { kind: 'service' }, ['clean'], []],
+  ['logs the failed ask of another goroutine', {}, [], [expect.stringContaining('threw while it was being stopped')]],
+] as const)('system.close() with a shielded cleanup %s', ([, options, expected, warnings]) =>
+  staged(async (_sim, cluster) => {
+    const sim = cluster.system('b')
+    const save = codeOf(async () => note('clean'))
+    const code = codeOf((ctx, to: Ref<typeof owner>) =>
+      idle(ctx).finally(() => ctx.shield(() => ctx.sleep(300).then(() => to.ask.inHandler(save, 0)))),
+    )
+    await sim.spawn(owner, [[code, options, await sim.spawn(owner)]])
+    await sim.sleep(100).then(() => sim.close())
+    expect([notes, reports.filter(report => report !== 'stopped')]).toEqual([expected, warnings])
+  }),
+)

@@ -24,7 +24,7 @@ import { INCARNATION_ENDED, type WaitNode } from '../turns/waits.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
 import { signalOf } from '../channels/select.ts'
 import { markHandled, paced } from '../turns/paced-rejections.ts'
-import { shieldOf } from '../turns/shields.ts'
+import { shieldOf, Shields } from '../turns/shields.ts'
 
 export class GoContext extends ActorScope {
   readonly #context: Context
@@ -76,7 +76,10 @@ export class GoContext extends ActorScope {
     return markHandled(signal?.aborted === true ? paced(cell.core, cell, slept) : slept)
   }
   override shield<T>(work: () => T): Promise<Awaited<T>> {
-    return this.#context.isEnded ? rejectAsEnded(this.#running.cell) : super.shield(work)
+    const running = this.#running
+    if (this.#context.isEnded) return rejectAsEnded(running.cell)
+    running.shields = running.cell.turn!.shields ??= new Shields(running.cell)
+    return super.shield(work)
   }
   override run(work: unknown, ...args: unknown[]): Promise<unknown> {
     return this.#context.isEnded ? rejectAsEnded(this.#running.cell) : super.run(work, ...args)

@@ -94,7 +94,7 @@ function isErrorOfStop(error: unknown): boolean {
 }
 
 const ABORTED_JOB =
-  'was asked to end for a move, a leave or an upgrade, and its ctx.signal has cut a job; pass that signal only to the wait for the next job'
+  'was asked to end for a move, an upgrade or a shutdown, and its ctx.signal has cut a job; pass that signal only to the wait for the next job'
 
 const IGNORED_REQUEST =
   'was asked to end, and was cut after 30 s, as it or one of its children went on; end each loop when its ctx.signal is aborted'
@@ -118,6 +118,8 @@ export class GoroutineRunner {
   needsOvertime = false
   /** True for a goroutine of `produce`. It has no successor, so it ignores a request to end. */
   isProducer = false
+  /** Those of its body's turn, which forgets them when it ends. */
+  shields: Shields | undefined = undefined
   /** Set when the body begins. */
   mailbox: Channel | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
@@ -201,6 +203,7 @@ export class GoroutineRunner {
     const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
     this.isExplicit ||= this.isProducer
     if (this.isExplicit) CancelScope.of(cell).makeExplicit()
+    if (this.supervised?.kind !== undefined) threadOf(cell).closeStages.trackJob(cell, true)
     const run = cell.loaded!.behavior[body]!
     turns.hook(
       cell,
@@ -283,7 +286,7 @@ export class GoroutineRunner {
     ) {
       this.#outcome = { error: this.#stoppedBy(error) }
       if (error === cell.extra!.waits?.lateSendError) warnOfCutCleanup(cell)
-      else if (!(error instanceof Refusal || isReaderLeft(error) || hasCause(error, isErrorOfStop)))
+      else if (!(error instanceof Refusal || isReaderLeft(error) || this.#isCausedByStop(error)))
         threadOf(cell).log(cell, 'warn', `the goroutine threw while it was being stopped: ${messageOf(error)}`, error)
     } else if (this.#givesUp(error))
       this.#outcome = { error: failures.tracedRefusal(error as Refusal, cell.address, 'body') }
@@ -291,6 +294,9 @@ export class GoroutineRunner {
     beginStopping(cell, 'stopped', undefined)
   }
 
+  #isCausedByStop(error: unknown): boolean {
+    return error !== this.shields?.failure && hasCause(error, isErrorOfStop)
+  }
   #result(value: unknown): GoroutineOutcome {
     const { core, address } = this.cell
     const { id } = address
@@ -400,6 +406,7 @@ export class GoroutineRunner {
   finish(error: TroupeError | undefined): void {
     if (this.#grace !== undefined) this.cell.core.timers.clear(this.#grace)
     this.#cancelRequestLimit?.()
+    if (this.supervised !== undefined) threadOf(this.cell).closeStages.trackJob(this.cell, false)
     this.#end?.abort(new TurnEnded(INCARNATION_ENDED))
     const outcome = this.#outcome
     if (outcome !== undefined && 'value' in outcome) this.#resolve(outcome.value)

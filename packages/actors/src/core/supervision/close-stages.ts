@@ -31,7 +31,7 @@ export type CloseRequest =
   | { readonly stage: 'steps'; readonly withinMs: number }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
   | { readonly stage: 'jobs'; readonly until: number; readonly movedUntil: number }
-  /** The thread stops the goroutines that have open shields, and replies when those shields have ended or were cut. */
+  /** The thread stops its jobs, services and goroutines with open shields, and replies when they need no actor any more. */
   | { readonly stage: 'shields'; readonly until: number }
   /** Begins the close. The reply lists this thread's behaviors with `stopping` hooks, and their stop order (rank). */
   | { readonly stage: 'begin' }
@@ -61,6 +61,8 @@ export class CloseStages {
   readonly #hooked = new Set<Cell>()
   /** The goroutines that are inside `ctx.shield`. Like hooks, they need the other actors. */
   readonly #shielded = new Set<Cell>()
+  /** The running jobs and services, which may open a shield when they are stopped. */
+  readonly #jobs = new Set<Cell>()
   /**
    * The actors whose `stopping` hook was still to run when the system began to close. Only their stops count as
    * progress, because traffic may start and stop other actors for ever.
@@ -84,9 +86,14 @@ export class CloseStages {
 
   // ── what the life cycle reports ───────────────────────────────────────────────────────────────────────────────
 
-  /** How many actors of this thread have a `stopping` hook that has not ended, or an open shield. */
+  /** How many actors of this thread have a `stopping` hook that has not ended, or may need the stage `shields`. */
   get pendingHooks(): number {
-    return this.#hooked.size + this.#shielded.size
+    return this.#hooked.size + this.#shielded.size + this.#jobs.size
+  }
+  trackJob(cell: Cell, isRunning: boolean): void {
+    if (isRunning) this.#jobs.add(cell)
+    else this.#jobs.delete(cell)
+    this.#core.platform.publishHooks?.(this.pendingHooks)
   }
   trackShields(cell: Cell, isOpen: boolean): void {
     if (isOpen && cell.extra!.run !== undefined) this.#shielded.add(cell)
@@ -185,10 +192,12 @@ export class CloseStages {
   }
   async #finishShields(until: number): Promise<void> {
     const { directory, platform, routes } = this.#core
-    while (this.#shielded.size > 0 && platform.now() < until) {
-      for (const cell of this.#shielded) {
+    // Jobs that have outlasted the stage `jobs` are left to `cutJobs`, which reports them.
+    const due = (): Cell[] => [...this.#shielded, ...(this.endsJobs ? [] : this.#jobs)]
+    for (let cells = due(); cells.length > 0 && platform.now() < until; cells = due()) {
+      for (const cell of cells) {
         if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
-        cell.extra!.run!.interrupt(until - platform.now())
+        cell.extra!.run!.interrupt(this.#shielded.has(cell) ? until - platform.now() : undefined)
         requestStop(cell, false)
       }
       await this.#core.sleep(SHIELD_POLL_MS)

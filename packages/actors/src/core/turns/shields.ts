@@ -17,6 +17,8 @@ export function shieldOf(cell: Cell): CancelScope | undefined {
 
 /** The shields of a goroutine's body, or of a cancellable turn. */
 export class Shields {
+  /** The latest error that has left a shield. A cancellation of this code cannot have caused it. */
+  failure: unknown = undefined
   readonly #cell: Cell
   readonly #open = new Set<object>()
   readonly #postponed: (() => void)[] = []
@@ -39,6 +41,8 @@ export class Shields {
     this.#cell.core.closeStages.trackShields(this.#cell, true)
     try {
       return await runWith(platform, { shield }, work)
+    } catch (error) {
+      throw (this.failure = error)
     } finally {
       waits.closeChild(shield, outer())
       this.#open.delete(shield)
