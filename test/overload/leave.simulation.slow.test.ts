@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { receiver } from '../../packages/actors/test/fixtures/store-access.ts'
 import { tally } from './actors.ts'
 
-const KEYS = 600
+const KEYS = 2_400
 
 test('the keys of many shards leave a node a part at a time', () =>
   simulateNodes(

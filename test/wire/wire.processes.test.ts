@@ -13,6 +13,8 @@ const released = JSON.parse(readFileSync(new URL('released.json', import.meta.ur
 const MAX_RUNS = 3
 /** Queries that this tree answers, but no longer sends. test/maintenance has the last release send them. */
 const ONLY_ANSWERED = ['for keys']
+/** A shard's full record of a running key goes only to older nodes, as in test/mixed/moving-keys.ts. */
+const ONLY_TO_OLDER = ['child ending isHosted isNamed key resting used']
 
 test('calls between threads, and classes with an encoding of their own, keep their numbers', () => {
   const { calls, kinds } = tables()
@@ -25,7 +27,8 @@ test("Troupe's own behaviors keep their names, versions and handlers", () => {
 })
 
 test.skipIf(!hasNats)('a cluster sends and stores every field that the last release does', async () => {
-  let missing: Shape[] = released.shapes.filter(shape => !ONLY_ANSWERED.includes(shape)).map(shape => shape.split(' '))
+  const unsent = [...ONLY_ANSWERED, ...ONLY_TO_OLDER]
+  let missing: Shape[] = released.shapes.filter(shape => !unsent.includes(shape)).map(shape => shape.split(' '))
   for (let run = 0; run < MAX_RUNS && missing.length > 0; run++) {
     const shapes = await recordShapes()
     missing = missing.filter(shape => !covers(shapes, shape))
