@@ -110,7 +110,10 @@ describe('ctx.shield', () => {
   test.for(Object.keys(OPERATIONS))('completes %s in a handler whose caller has timed out', name =>
     staged(async sim => {
       const [ref, props] = [await ownerOnB(sim), await propsOf(sim)]
-      await expect(ref.with({ deadline: WORK_MS / 2 }).ask.inHandler(twice(name), props)).rejects.toThrow()
+      await expect(ref.with({ deadline: WORK_MS / 2 }).ask.inHandler(twice(name), props)).rejects.toHaveProperty(
+        'name',
+        'Expired',
+      )
       await sim.sleep(3 * WORK_MS)
       expect([notes, reports]).toEqual([['job', 'cleanup', 'cancelled'], []])
     }),
@@ -178,7 +181,7 @@ describe('ctx.shield', () => {
     }))
   test('is named in a warning if a cleanup sends without it', () =>
     staged(async sim => {
-      await stopped(sim, ctx => nap(ctx).finally(() => ctx.channel({ capacity: 1 }).send(1)))
+      await stopped(sim, ctx => nap(ctx).finally((): unknown => ctx.channel({ capacity: 1 }).send(1)))
       expect(reports).toEqual([expect.stringContaining('put cleanup into ctx.shield')])
     }))
 })
@@ -280,7 +283,7 @@ test('a start that is queued after ref.stop() becomes a dead letter', () =>
     const ref = await ownerOnB(sim)
     const queueNext = (ctx: GoContext) => ctx.go(call(nap), { localName: 'next', kind: 'job', queue: true })
     await ref.ask.start(
-      codeOf(ctx => nap(ctx).finally(() => ctx.shield(() => queueNext(ctx)))),
+      codeOf(ctx => nap(ctx).finally((): unknown => ctx.shield(() => queueNext(ctx)))),
       { kind: 'job' },
     )
     await ref.stop().then(() => sim.sleep(2 * WORK_MS))

@@ -24,6 +24,8 @@ const LIMITS = { askDeadline: 10 * HANG_MS, turnLimit: 10 * HANG_MS }
 /** The first job comes late, so that cancellations meet receivers that wait. */
 const FIRST_JOB_MS = 2_000
 const JOB_INTERVAL_MS = 400
+/** A `fault` event may come this late, and is then not about the state that has just begun. */
+const FAULT_EVENT_MS = 20
 const POLL_MS = 500
 
 const urlOf = (path: string): string => new URL(path, import.meta.url).href
@@ -109,7 +111,14 @@ class Execution {
       if ((await locks.ask.inspect()).locks > 0) await system.sleep(2 * LEASE_MS)
       for (const { name } of (await locks.ask.inspect()).listed) history.violate('a lock outlives its holder', name)
     }
-    if (history.losses.length === 0)
+    // A departing node cannot tell the program's stop of a key from its host's, and fails the channels of that key.
+    const stopsDepartingKey = history.steps.some(
+      step =>
+        step.do === 'stop' &&
+        this.#keys.has(step.actor) &&
+        history.statesOf(step.actor).some(({ node }) => history.departingNodes.has(node)),
+    )
+    if (history.losses.length === 0 && !stopsDepartingKey)
       for (const error of this.#channelErrors) history.violate('a channel fails without a reason', String(error))
     checkCancellation(history)
     checkLocks(history)
@@ -117,7 +126,10 @@ class Execution {
 
   #listen(system: Simulation, node: string): void {
     const { faults, losses, clock } = this.#history
-    system.on('fault', ({ decision, error, method }) => {
+    system.on('fault', ({ actor, decision, error, method }) => {
+      // The checks may run before the actor has started again. checkRestart judges the cause.
+      const state = this.#history.spans.find(({ actorId, endedAt }) => actorId === actor && endedAt === undefined)
+      if (decision === 'restart' && state && state.startedAt + FAULT_EVENT_MS < clock.now()) this.#history.cancel(state)
       // Piped work that fails because its actor is stopping costs no state.
       const isAfterStop = decision === 'stop' && causesOf(error).some(({ name }) => name === 'TurnEnded')
       if (method === 'body') faults.push(String(error))

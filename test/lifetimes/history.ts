@@ -42,6 +42,8 @@ export interface Span {
   signalledAt?: number
   /** How often the actor has got its result. */
   deliveries: number
+  /** For a `state`: the id of its actor. */
+  readonly actorId?: string
   /** For a `state`: aborted at its end. */
   readonly lifetime?: AbortController
 }

@@ -60,15 +60,17 @@ export function mayBeCancelled(span: Span | undefined): boolean {
   if (span.kind === 'go' && ancestorsOf(span).some(one => 'isNamed' in one.step && hasFailedInJob(one))) return true
   return !isPlainTurn(span) && mayBeCancelled(span.parent)
 }
-/** Any upgrade aborts the signals of goroutines without an actor. It stops producers, and those of its own module. */
-function isEndedByUpgrade({ steps }: History, span: Span): boolean {
-  const { error } = span
-  const isProduced = [span, ...ancestorsOf(span)].some(({ kind }) => kind === 'produce')
-  if (String(error).includes('about to end, for an upgrade')) return true
-  return (
-    String(error).includes('was stopped') &&
-    steps.some(step => step.do === 'upgrade' && (isProduced || !step.isUnrelated))
+/** Any upgrade stops the producers that belong to no actor. */
+function isOfUpgradedProducer({ spans }: History, span: Span): boolean {
+  const producers = [span, ...ancestorsOf(span)].filter(({ kind, state }) => kind === 'produce' && state === undefined)
+  return producers.some(
+    one => hasFailed(one) && spans.some(({ kind, startedAt }) => kind === 'upgrade' && startedAt <= endOf(one)),
   )
+}
+/** Any upgrade aborts the signals of goroutines that belong to no actor. Only one of their own module stops them. */
+function isEndedByUpgrade({ steps }: History, { error }: Span): boolean {
+  if (String(error).includes('about to end, for an upgrade')) return true
+  return String(error).includes('was stopped') && steps.some(step => step.do === 'upgrade' && !step.isUnrelated)
 }
 /** True if a loss was reported for the span's node while the span was running. */
 export function isHitByLoss({ losses }: History, span: Span): boolean {
@@ -97,6 +99,7 @@ export function mayFail(history: History, span: Span): boolean {
   if (kind === 'throw' || children.some(hasFailed) || mayBeCancelled(span) || dependsOnLoss(history, span)) return true
   if (wasCut(span) && kind !== 'idle') return true
   if (span.state === undefined && isEndedByUpgrade(history, span)) return true
+  if (isOfUpgradedProducer(history, span)) return true
   if (kind === 'idle') return parent!.signalledAt !== undefined
   if ('on' in step && history.departingNodes.has(step.on[0]))
     return children.length < (step.do === 'goAll' ? step.body!.length : 1)

@@ -78,7 +78,7 @@ async function started(ctx: Ctx, why: string): Promise<void> {
   const spawn = history.steps[state.step] as StepOf<'spawn'>
   if (why !== 'moved') {
     for (const earlier of history.statesOf(spawn.actor)) history.endState(earlier)
-    state.span = history.begin('state', spawn, undefined, { lifetime: new AbortController() }).id
+    state.span = history.begin('state', spawn, undefined, { actorId: ctx.self.id, lifetime: new AbortController() }).id
   }
   const span = history.spans[state.span]!
   Object.assign(span, { node: nodeOf(ctx), version })

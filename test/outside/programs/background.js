@@ -16,7 +16,7 @@ export const serve = goroutine(import.meta, 'serve', async (ctx, out) => {
 })
 export const job = goroutine(import.meta, 'job', async (ctx, n, out) => {
   if (n === 1) await sleep(60_000, null, { signal: ctx.signal }).catch(() => {})
-  await out.send(`${n} ${ctx.signal.aborted}`)
+  await out.send([n, ctx.signal.aborted].join(' '))
 })
 export const count = goroutine(import.meta, 'count', async (_ctx, last, out) => {
   for (let n = 1; n <= last; n++) await out.send(n)

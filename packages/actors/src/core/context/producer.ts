@@ -49,8 +49,10 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   const call = (what as (...args: unknown[]) => unknown)(...args, sender)
   if (!(call instanceof GoroutineCall)) throw new InvalidCall(USAGE)
   const task = go(new GoroutineCall(call.goroutine, [...call.args, new Output(sender)]), { on })
-  // A producer on another node may outlive this system.
-  Task.observe(task).catch((error: unknown) => error instanceof SystemClosed || stream.fail(error))
+  // A producer on another node may outlive this system. But if that node is the one that closes, it may never begin.
+  Task.observe(task).catch(
+    (error: unknown) => (error instanceof SystemClosed && core.phase.isStopping) || stream.fail(error),
+  )
   return new Receiver(chan, by.cell)
 }
 
