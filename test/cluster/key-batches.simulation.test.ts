@@ -178,11 +178,11 @@ test('a leave that misses its deadline loses only the keys that it lists', () =>
   simulateNodes(
     1,
     async cluster => {
-      const [a, keys] = [cluster.system('a'), keysOf(1_200)]
-      await openNotes(cluster, [], 4, 1_000)
+      const [a, keys] = [cluster.system('a'), keysOf(1_400)]
+      await openNotes(cluster, [], 32, 1_000)
       const b = await cluster.join('b')
       await a.sleep(2_000)
-      const notes = await openNotes(cluster, keys, 4, 1_000)
+      const notes = await openNotes(cluster, keys, 32, 1_000)
       const moved = new Set<string | undefined>()
       b.on('moved', ({ key }) => moved.add(key))
       const { left } = await cluster.leave('b', { deadline: 1_500 })
