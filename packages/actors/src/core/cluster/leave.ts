@@ -20,6 +20,7 @@ import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 import { type Cut, listOf } from '../supervision/cuts.ts'
 import type { DrainOrder } from './remaining-work.ts'
+import { supports } from '../peers/release.ts'
 
 /** How long a leaving node waits for a remote thread to agree to replace it, before it also asks the next candidate. */
 const REPLACEMENT_TIMEOUT_MS = 500
@@ -32,6 +33,8 @@ const NOTICE_MS = 300
 const RESULT_MARGIN_MS = 1_500
 /** A thread that lists many actors on a busy machine must not pass for blocked, or nobody would count them. */
 const RESULT_MARGIN_PER_ACTOR_MS = 0.1
+/** How long a drain waits until other nodes have stopped sending through this one. */
+const MAX_BYPASS_MS = 5_000
 
 /** The result of `drain` and `leave`. */
 export interface Drained {
@@ -93,6 +96,20 @@ export async function drainNode(
     const left = joinLists(await Promise.all([leftBehind(core, order.stage === 'last'), ...lists]))
     return { moved, left, ...listOf(cut) }
   }
+}
+
+/**
+ * Asks the other nodes to stop sending messages through this one, which forwards them to the actors that were spawned
+ * here. They would be lost if it were switched off.
+ */
+export async function requestBypass(core: ClusterThread, others: readonly number[], until: number): Promise<void> {
+  const { nodes, stalls, calls, platform } = core
+  const threads = threadNumbers([platform.thread, ...others])
+  const answers = nodes.hosts
+    .filter(thread => supports(nodes.releaseOf(thread), 'bypassedNodes'))
+    .map(thread => ({ thread, answer: calls.ask(thread, 'bypass', [threads]).catch(() => {}) }))
+  const awaited = answers.filter(({ thread }) => !stalls.isBlocked(thread)).map(({ answer }) => answer)
+  await withTimeout(core, Math.min(MAX_BYPASS_MS, Math.max(0, until - platform.now())), Promise.all(awaited))
 }
 
 function ignoreLoss(error: unknown): undefined {

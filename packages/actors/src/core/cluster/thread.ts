@@ -58,6 +58,7 @@ export interface ClusterThread extends GroupThread {
 type ClusterRequest =
   | 'drain'
   | 'leftBehind'
+  | 'bypass'
   | 'leaveChannels'
   | 'empty'
   | 'retire'

@@ -10,7 +10,14 @@
 // - Whatever a stage has cut off is reported once, by the close.
 import { warnOfOptions } from '../../client/option-warnings.ts'
 import { drainChannels } from '../../core/channels/drain.ts'
-import { type Drained, drainNode, drainOrder, handOverAtClose, leaveNode } from '../../core/cluster/leave.ts'
+import {
+  type Drained,
+  drainNode,
+  drainOrder,
+  handOverAtClose,
+  leaveNode,
+  requestBypass,
+} from '../../core/cluster/leave.ts'
 import { type CutOff, InvalidCall, SystemClosed } from '../../core/errors.ts'
 import { checkTimeout } from '../../core/option-checks.ts'
 import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../../core/supervision/close.ts'
@@ -85,6 +92,7 @@ export class Shutdown {
     return await this.#asLeavingNode('drain', async () => {
       const drained = await drainNode(this.#core, this.#process, drainOrder(this.#core, at, 'drain'))
       const channels = await drainChannels(this.#core, this.#process.threads(), at)
+      await requestBypass(this.#core, this.#process.threads(), at)
       return channels.length === 0 ? drained : { ...drained, channels }
     })
   }

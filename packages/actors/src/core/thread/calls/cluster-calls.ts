@@ -13,6 +13,9 @@ export const clusterCalls = {
   /** Moves all movable actors of the receiving thread to other nodes. */
   drain: byNode((core, [order]: [DrainOrder]) => new Drain(core, order).run()),
   leftBehind: byNode((core, [order]: [DrainOrder]) => leftBehind(core, order.stage === 'last')),
+  bypass: byAll([list('thread')], (core, [threads]: [ThreadNumber[]], from) =>
+    core.retirements.bypass(from, numbersOf(threads)),
+  ),
   /** On a leaving node: stops the actors that could not be moved off the receiving thread. */
   empty: byNode((core, times: [until: number, noticeEnd: number, graceMs: number]) => core.retirements.empty(...times)),
   /** On a leaving node: has all remote threads disconnect from the receiving thread, and resolves when they have. */
