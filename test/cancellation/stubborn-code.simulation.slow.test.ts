@@ -135,3 +135,21 @@ test.for([
     expect([notes, reports.filter(report => report !== 'stopped')]).toEqual([expected, warnings])
   }),
 )
+
+test('ctx.shield logs an error that Promise.all would drop after a stop', () =>
+  staged(async sim => {
+    const task = sim.go(call(ctx => Promise.all([idle(ctx), ctx.shield(() => ctx.sleep(500).then(() => fail(ctx)))])))
+    await sim.sleep(100).then(() => task.stop())
+    await sim.sleep(100)
+    expect(reports).toEqual([expect.stringContaining('the database is down')])
+  }))
+
+test('system.leave() of the last node finishes the running job, and warns of the queued ones', () =>
+  staged(async (sim, cluster) => {
+    await cluster.leave('b')
+    const [ref, code] = [await sim.spawn(owner), codeOf((ctx, n) => ctx.sleep(3_000).then(() => note(n)))]
+    for (const n of [1, 2, 3]) await ref.ask.start(code, { kind: 'job', queue: true }, n)
+    await sim.leave()
+    expect(notes).toEqual([1])
+    expect(reports).toContainEqual(expect.stringContaining("queued or unfinished jobs 'scripted' end with a shutdown"))
+  }))

@@ -68,6 +68,7 @@ async function awaitDescendants(runner: GoroutineRunner): Promise<void> {
   // A shield that is still open may start more of them.
   const shields = cell.turn?.shields
   if (shields?.isOpen) {
+    shields.isOutlasting = true
     runner.cancelBranches()
     await new Promise<void>(resolve => shields.afterAll(resolve))
   }

@@ -155,7 +155,8 @@ export class GoroutineSupervisor {
       entry.data.hasNewerArgs = true
     entry.data.spec = spec
     entry.code = code
-    entry.isHeld = false
+    // A job that queues itself again would keep a shutdown waiting until its deadline.
+    entry.isHeld = this.#core.closeStages.endsJobs && entry !== this.#firstOf(entry.name)
     cell.extra!.touch()
     // The code from before an upgrade may have started the same goroutine without a name.
     const mayTakeOver = isOfStartedHook && known === undefined && hasEarlierGoroutines(cell)
@@ -235,10 +236,19 @@ export class GoroutineSupervisor {
     this.hold()
     for (const entry of this.entries.values()) {
       const { spec, run } = entry.data
-      if (spec !== undefined && run === undefined && !isDeparted(this.#cell))
-        reportIfQueued(this.#cell.address, entry.key, spec[0])
+      if (spec !== undefined && run === undefined && !isDeparted(this.#cell)) this.#reportUnrun(entry, spec)
       this.#settle(entry)
     }
+  }
+  /** Dead letters of stopped actors are not printed, so work that ends with a shutdown or a restart gets a warning too. */
+  #reportUnrun({ key, name, isOfStartedHook }: SupervisedEntry, [goroutine, , , , kind]: GoroutineSpec): void {
+    reportIfQueued(this.#cell.address, key, goroutine)
+    const { endsJobs } = this.#core.closeStages
+    const isJob = kind === 'job' || key !== name
+    // What `started` has begun, it begins again.
+    if (!isJob || isOfStartedHook || !(endsJobs || this.#cell.status === 'waiting')) return
+    const text = `queued or unfinished jobs '${goroutine}' end with a ${endsJobs ? 'shutdown' : 'restart'} of their actor; to keep them, record them in a persistent actor's state and begin them in started(), or use a workflow`
+    this.#core.stateChecks.warnOnce(this.#cell, text)
   }
 
   // ── runs ────────────────────────────────────────────────────────────────────────────────────────────────────

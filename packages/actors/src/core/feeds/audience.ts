@@ -12,7 +12,7 @@ import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { subscribe } from './actor-subscriptions.ts'
 import type { Following } from './following.ts'
-import { type FeedEvent, MAX_RETAINED_EVENTS } from './history.ts'
+import { type FeedEvent, type History, MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
 import type { FeedThread } from './thread.ts'
 
 /** How many subscriptions of a thread go to one publisher directly, and so keep their order with its other messages. */
@@ -21,6 +21,13 @@ const MAX_DIRECT_SUBSCRIPTIONS = 1_000
 const MAX_LOGGED_SUBSCRIPTIONS = 100
 /** How long the request for a shared subscription may wait, as behind those of the direct ones. */
 const SUBSCRIBE_DEADLINE_MS = 60_000
+const MISSED_EVENTS = `a subscriber has missed events, as their publisher emitted more than ${MAX_RETAINED_EVENTS} while it moved; let its started hook ask the publisher for the current state`
+
+/** True if the publisher has gone on from the event `at` by more than it retains. */
+function hasGap({ born, last, kept }: History, at: string): boolean {
+  const [generation, number] = parseEventId(at)
+  return generation === born && number < last - kept.length
+}
 
 interface Member {
   readonly cell: Cell
@@ -101,6 +108,7 @@ export class Audience {
     const { cell, token, subscription } = member
     const history = this.#shared?.history
     if (history === undefined || (subscription.at ||= history.id) === history.id || !isActive(member)) return
+    if (events === undefined && hasGap(history, subscription.at)) this.#core.stateChecks.warnOnce(cell, MISSED_EVENTS)
     events ??= history.after(history.since(subscription.at).number)
     // An event counts as a use of a key, although its shard does not see this one.
     if (cell.extra!.as !== undefined) cell.extra!.hasCalledItself = true

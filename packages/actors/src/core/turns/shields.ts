@@ -8,6 +8,7 @@ import { runningCode, runWith } from '../actors/running-code.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import type { CancelScope } from './cancel-scope.ts'
 import type { Cell } from './cell.ts'
+import { messageOf } from '../errors.ts'
 
 /** Returns the scope of the open shield that covers the running code of `cell`, if there is one. */
 export function shieldOf(cell: Cell): CancelScope | undefined {
@@ -19,6 +20,8 @@ export function shieldOf(cell: Cell): CancelScope | undefined {
 export class Shields {
   /** The latest error that has left a shield. A cancellation of this code cannot have caused it. */
   failure: unknown = undefined
+  /** True once the turn's function has ended, so that it cannot pass on the error of a shield. */
+  isOutlasting = false
   readonly #cell: Cell
   readonly #open = new Set<object>()
   readonly #postponed: (() => void)[] = []
@@ -42,6 +45,10 @@ export class Shields {
     try {
       return await runWith(platform, { shield }, work)
     } catch (error) {
+      if (this.isOutlasting && this.#open.has(shield)) {
+        const text = `a ctx.shield of '${nameOf(this.#cell)}' threw after the function around it had ended: ${messageOf(error)}`
+        this.#cell.core.emit('log', { actor: this.#cell.address.id, level: 'warn', text, data: undefined })
+      }
       throw (this.failure = error)
     } finally {
       waits.closeChild(shield, outer())

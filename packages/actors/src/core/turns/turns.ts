@@ -298,6 +298,7 @@ function hold(
 }
 /** A function can end before its shields, as when `Promise.all` rejects while another branch is at work. */
 function afterShields(turn: Turn, end: typeof settle, outcome: unknown): void {
+  turn.shields!.isOutlasting = true
   turn.cell.extra?.run?.cancelBranches()
   turn.shields!.afterAll(() => turn.ended || end(turn.cell, turn, outcome))
 }
