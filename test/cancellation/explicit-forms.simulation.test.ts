@@ -155,6 +155,12 @@ describe('ctx.shield', () => {
       await stopped(sim, ctx => ctx.shield(() => pause(60_000, ctx.signal).catch(() => note('aborted'))))
       expect([notes, reports]).toEqual([['aborted'], [expect.stringContaining("ctx.shield of 'scripted' was cut")]])
     }))
+  test('is reported if it begins after the deadline of a stop', () =>
+    staged(async sim => {
+      await stopped(sim, ctx => pause(6_000).then(() => ctx.shield(() => note('cleanup'))))
+      await sim.sleep(2 * WORK_MS)
+      expect([notes, reports]).toEqual([[], [expect.stringContaining("ctx.shield of 'scripted' did not run")]])
+    }))
   test('frees a slot that holds an object, and flushes 200 rows', () =>
     staged(async sim => {
       const channels = { slots: sim.channel<object>({ capacity: 1 }), rows: sim.channel<number>({ capacity: 200 }) }

@@ -165,6 +165,10 @@ class Execution {
     const isEndless = (span: Span): boolean =>
       span.kind === 'state' ||
       history.hasLostThread(span) ||
+      // A service may restart another actor for ever, and each restart begins that actor's job again.
+      [span, ...ancestorsOf(span)].some(
+        ({ step, state }) => step.do === 'once' && state!.startedAt > since + HANG_MS / 2,
+      ) ||
       (span.step.do === 'worker' && (span.kind === 'idle' || span.signalledAt === undefined)) ||
       (span.startedAt > since + 5_000 && ancestorsOf(span).some(({ step }) => step.do === 'worker'))
     for (let quiet = 0; quiet < 2;) {

@@ -57,7 +57,11 @@ export function mayBeCancelled(span: Span | undefined): boolean {
     ownersOf(span).some(({ kind }) => kind === 'goAll')
   )
     return true
-  if (span.kind === 'go' && ancestorsOf(span).some(one => 'isNamed' in one.step && hasFailedInJob(one))) return true
+  if (
+    span.kind === 'go' &&
+    ancestorsOf(span).some(one => ('isNamed' in one.step || one.step.do === 'job') && hasFailedInJob(one))
+  )
+    return true
   return !isPlainTurn(span) && mayBeCancelled(span.parent)
 }
 /** Any upgrade stops the producers that belong to no actor. */

@@ -3,7 +3,7 @@
 import { behavior, type Context, goroutine, type Ref, type Sender } from '@troupe/actors'
 import { sites } from '@troupe/actors/hosting'
 import type { HeldLock } from '@troupe/lock'
-import { History } from './history.ts'
+import { causesOf, History } from './history.ts'
 import {
   type Environment,
   type Handles,
@@ -54,7 +54,9 @@ export const routine: Environment['routine'] = goroutine(
         if (step.do === 'once') await handles.actors[(state!.step as StepOf<'spawn'>).actor]!.ask.finished(span.id)
       })
     } catch (error) {
-      if (step.do === 'member') history.cancel(parent)
+      // A member that ends on request lets the others finish.
+      const endsOnRequest = causesOf(error).join().includes('should end') && ctx.signal.aborted
+      if (step.do === 'member' && !endsOnRequest) history.cancel(parent)
       if (!(step.do === 'produce' && step.hidesStop && ctx.signal.aborted)) throw error
     }
   },

@@ -9,7 +9,7 @@ const SEEDS = Number(process.env['SEEDS'] ?? 300)
 /** Seeds that have shown faults, such as those in README.md. They always run. */
 const KNOWN_SEEDS = {
   named: [95, 130, 150, 229, 232, 298, 379, 386, 391, 462, 477, 553, 624, 925, 972, 1_645, 2_214, 4_354, 4_753],
-  explicit: [48, 89, 137, 969],
+  explicit: [48, 89, 137, 969, 4_782],
 }
 
 describe.for(['named', 'explicit'] as const)('in the %s style', style => {

@@ -24,7 +24,7 @@ import { INCARNATION_ENDED, type WaitNode } from '../turns/waits.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
 import { signalOf } from '../channels/select.ts'
 import { markHandled, paced } from '../turns/paced-rejections.ts'
-import { shieldOf, Shields } from '../turns/shields.ts'
+import { shieldOf, Shields, warnOfLateShield } from '../turns/shields.ts'
 
 export class GoContext extends ActorScope {
   readonly #context: Context
@@ -77,7 +77,10 @@ export class GoContext extends ActorScope {
   }
   override shield<T>(work: () => T): Promise<Awaited<T>> {
     const running = this.#running
-    if (this.#context.isEnded) return rejectAsEnded(running.cell)
+    if (this.#context.isEnded) {
+      warnOfLateShield(running.cell)
+      return rejectAsEnded(running.cell)
+    }
     running.shields = running.cell.turn!.shields ??= new Shields(running.cell)
     return super.shield(work)
   }

@@ -77,6 +77,10 @@ export class Shields {
   }
 }
 
+export function warnOfLateShield(cell: Cell): void {
+  const text = `a ctx.shield of '${nameOf(cell)}' did not run, as its goroutine had ended or was cut; await all work inside the goroutine, and pass ctx.signal to long waits`
+  cell.core.stateChecks.warnOnce(cell, text)
+}
 export function warnOfCutCleanup(cell: Cell): void {
   const text = `the stop of '${nameOf(cell)}' has refused a channel operation that may be part of its cleanup; put cleanup into ctx.shield(async () => …)`
   cell.core.stateChecks.warnOnce(cell, text)
