@@ -128,7 +128,7 @@ test.for([
     const sim = cluster.system('b')
     const save = codeOf(async () => note('clean'))
     const code = codeOf((ctx, to: Ref<typeof owner>) =>
-      idle(ctx).finally(() => ctx.shield(() => ctx.sleep(300).then(() => to.ask.inHandler(save, 0)))),
+      idle(ctx).finally((): unknown => ctx.shield(() => ctx.sleep(300).then(() => to.ask.inHandler(save, 0)))),
     )
     await sim.spawn(owner, [[code, options, await sim.spawn(owner)]])
     await sim.sleep(100).then(() => sim.close())

@@ -245,6 +245,6 @@ export class CancelScope {
     const isLateSend = this.isExplicit && isSeen && operation === 'send'
     if (isLateSend) this.lateSendError = new ActorStopped(reason.message, { actor: address.id, cause: reason })
     this.noteReported()
-    return paced(core, this.#cell, markHandled(Promise.reject(isLateSend ? this.lateSendError : reason)))
+    return paced(core, this.#cell, markHandled(Promise.reject(isLateSend ? this.lateSendError! : reason)))
   }
 }
