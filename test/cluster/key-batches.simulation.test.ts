@@ -3,9 +3,7 @@ import { after, behavior, type Keyed, type Ref, select } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { afterEach, expect, test, vi } from 'vitest'
-import { ARRIVED, OFFER } from '../../packages/actors/src/core/frames/move-frame.ts'
-import { Outbound } from '../../packages/actors/src/core/messaging/outbound.ts'
-import { Handoffs } from '../../packages/actors/src/core/moving/moves.ts'
+import { ARRIVED, Handoffs, OFFER, Outbound } from '../../packages/actors/test/fixtures/move-protocol.ts'
 
 const SEEDS = Number(process.env['BATCH_SEEDS'] ?? 1)
 const STRIDE = Number(process.env['STRIDE'] ?? 13)

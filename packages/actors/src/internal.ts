@@ -14,7 +14,14 @@ export {
   plannedNodes,
   zoneOfNode,
 } from './hosting/nodes/node-facts.ts'
-export { fetchKeys, type FetchOutcome, isPackedForBatches, keysPerFetch } from './hosting/keys/key-moves.ts'
+export {
+  carriedKeys,
+  fetchKeys,
+  type FetchOutcome,
+  isCarried,
+  isPackedForBatches,
+  keysPerFetch,
+} from './hosting/keys/key-moves.ts'
 export { refExpander, refShortener } from './core/moving/ref-lists.ts'
 export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
 export {

@@ -5,7 +5,7 @@
 // - While a key's actor stops, its messages are held in order. They go to the next actor after the termination notice.
 // - A held message is a waiting interleaved turn, not state. So a shard moves only when it holds no message.
 // - On a node that has left the cluster no actor starts. A message that needs one is turned away, which is no fault.
-// - When a shard moves, its actors follow in batches, and stay reachable like any moving actor.
+// - When a shard moves, it carries its quiet actors. The others follow in batches, and stay reachable like any moving actor.
 import {
   ActorStopped,
   type AnyBehavior,
@@ -44,7 +44,7 @@ import {
   unpipe,
   retryLog,
 } from '@troupe/actors/hosting'
-import { chooseDrainTarget, type FetchOutcome, sitesWithCode } from '@troupe/actors/internal'
+import { carriedKeys, chooseDrainTarget, type FetchOutcome, sitesWithCode } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
@@ -187,6 +187,10 @@ async function start(
   settings: GroupSettings,
   why: 'spawned' | 'restarted' | 'moved' | 'revived',
 ): Promise<void> {
+  for (const [key, child] of carriedKeys(ctx)) {
+    ctx.state.live.get(key)!.child = child as UntypedRef
+    ctx.watch(child as UntypedRef, 'ended', key)
+  }
   registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
   chooseDrainTarget(ctx, async () => nextOwner(ctx, settings))
   const { savesKeys } = ctx.state

@@ -19,6 +19,7 @@ const flushing = new WeakMap<Channels, Map<number, Set<Proxy>>>()
 /** By channel: resolves at the next `wakeFlushes`. */
 const wakeUps = new WeakMap<ChannelEntry, PromiseWithResolvers<void>>()
 
+export const hasSentToChannels = (cell: Cell): boolean => sentTo.has(cell)
 export const hasSentTo = (cell: Cell, key: ChannelKey): boolean => sentTo.get(cell)?.has(key) === true
 export function noteSend({ entries }: Channels, cell: Cell, key: ChannelKey): void {
   let keys = sentTo.get(cell)

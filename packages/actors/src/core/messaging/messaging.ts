@@ -76,7 +76,9 @@ export abstract class Messaging implements RefReceiver {
   tell(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
     const { cell } = to
     this.sentMessages = (this.sentMessages + 1) | 0
-    if (cell === undefined || (owner !== undefined && owner.extra !== undefined && owner.extra.holds)) {
+    const extra = owner?.extra
+    if (extra !== undefined) extra.hasSent = true
+    if (cell === undefined || (extra !== undefined && extra.holds)) {
       return this.#tellIndirect(this.routes.of(to), owner, method, shape, argument)
     }
     this.#tellHere(to, cell, owner, method, shape, argument)
@@ -118,6 +120,7 @@ export abstract class Messaging implements RefReceiver {
     argument: unknown,
     givenBytes?: number,
   ): void {
+    if (owner?.extra !== undefined) owner.extra.hasSent = true
     const queue = queueFor(this, 'tell', owner, to)
     const cell = to.cell ?? (owner && localReceiver(owner, to))
     const method = head >> METHOD_SHIFT
@@ -182,6 +185,7 @@ export abstract class Messaging implements RefReceiver {
     const { owner, limits } = ref
     refuseToWait(owner, 'ask')
     this.sentMessages = (this.sentMessages + 2) | 0
+    if (owner?.extra !== undefined) owner.extra.hasSent = true
     const transactions = owner?.extra?.transactions
     const { core } = this
     core.checkEarlyReply?.(owner, 'ask', argument)

@@ -13,7 +13,7 @@ import { MoveFailed, packError, SystemClosed, type TroupeError, messageOf } from
 import * as moveFrame from '../frames/move-frame.ts'
 import type { HandoffFrame } from './moves.ts'
 import type { HeldFrame } from '../frames/frame.ts'
-import * as lifecycle from '../supervision/lifecycle.ts'
+import { arriveWithKeys } from './carried-keys.ts'
 import { recheckRelatives } from '../supervision/dependents.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { refusesFrom } from '../peers/thread-ids.ts'
@@ -174,7 +174,7 @@ export class Arrivals {
     core.routes.settled(route)
     if (isRemoteKey) core.handoffs.batches.settle(route)
     core.routes.scheduleSweep()
-    lifecycle.arrive(cell, true)
+    arriveWithKeys(cell)
     for (const frame of waiting) core.inbound.takeIn(frame, cell)
     if (core.phase.isStoppingAll) void core.stop(cell.address, false)
     const areRelativesAlive = withRelativesAtSource.delete(cell) && !core.peers.hasLost(from)

@@ -18,6 +18,7 @@ import { threadNumbers } from '../values/local-numbers.ts'
 import type { LiveRoute } from './live-route.ts'
 import { threadOf } from './thread.ts'
 import { setStatus } from '../turns/status.ts'
+import type { CarriedKeys } from './carried-keys.ts'
 
 /** The state of one outgoing move. */
 export class Departure {
@@ -33,6 +34,7 @@ export class Departure {
   readonly waiting: (HeldFrame | (() => void))[] = []
   /** Set until the actor's values are at their channels. It may use half of the time that is left. */
   flush: Promise<unknown> | undefined
+  carried: CarriedKeys | undefined = undefined
 
   constructor(cell: Cell, request: MoveRequest, ticket: number, startedAt: number, timers: readonly UserTimer[]) {
     this.cell = cell
@@ -52,6 +54,7 @@ export class Departure {
     const { subscribers } = route
     const { to } = request
     if (to >= FIRST_REMOTE_THREAD) core.checkpoints.given(cell, to)
+    this.carried?.commit()
     transferWork(cell)
     cutContext(cell)
     setStatus(cell, 'moved')
@@ -91,6 +94,7 @@ export class Departure {
     route.returned()
     core.arrived(cell)
     core.checkpoints.returned(cell)
+    this.carried?.takeBack()
     core.routes.settled(route)
     for (const frame of sent) core.inbound.takeIn(frame, cell)
     for (const timer of timers) core.timers.set(timer, timer.due)

@@ -44,6 +44,7 @@ import { DEFAULT_WORK_LIMIT_MS, endSettling, isSettling, settle, workLimitOf } f
 import { canTransferWork, transferWork } from '../turns/kept-work.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
 import { setStatus } from '../turns/status.ts'
+import { CarriedKeys, codeToCarry, withoutKeys } from './carried-keys.ts'
 
 /** How a move treats its actor's work under way. */
 export type MoveTerms = Pick<MoveRequest, 'isAutomatic' | 'cutAt' | 'isRetried' | 'isLastResort'>
@@ -87,7 +88,7 @@ export class Departures {
   }
   /** The actors that have been offered to another thread and are not yet confirmed as live there. */
   get leaving(): Cell[] {
-    return [...this.#departures.values()].map(({ cell }) => cell)
+    return [...this.#departures.values()].flatMap(({ cell, carried }) => [cell, ...(carried?.cells ?? [])])
   }
 
   /**
@@ -174,7 +175,13 @@ export class Departures {
     const offered = request.isLastResort
       ? { behavior: loaded.behavior, protocol: withoutHandlers(loaded.protocol) }
       : loaded
-    return this.loadable.has(offered, to, onResult)
+    if (!this.loadable.has(offered, to, onResult)) return false
+    const ofKeys = codeToCarry(cell, request)
+    if (ofKeys === undefined) return true
+    return this.loadable.has(ofKeys, to, error => {
+      if (error !== undefined) withoutKeys.add(request)
+      this.tryStartMove(cell)
+    })
   }
 
   /** Completes one move request, and starts the next. */
@@ -293,25 +300,30 @@ export class Departures {
       this.#finishRequest(cell, request, error)
       return this.#resume(cell, error === undefined)
     }
+    const ofKeys = codeToCarry(cell, request)
+    const carried = ofKeys && new CarriedKeys(cell, ofKeys)
     let snapshot: moveFrame.PackedActor
     try {
       if (route.epoch >= moveFrame.MAX_MOVES)
         throw moveFailure(address, 'pinned', 'it has moved as often as an actor can')
-      snapshot = pack(cell, request, core.handoffs.batches.announce(cell, request))
+      snapshot = pack(cell, request, core.handoffs.batches.announce(cell, request), carried)
       core.handoffs.batches.onPacked(cell, request, snapshot)
     } catch (error) {
-      this.#finishRequest(cell, request, core.failures.toTroupeError(error))
+      carried?.takeBack()
+      if (carried === undefined) this.#finishRequest(cell, request, core.failures.toTroupeError(error))
+      else withoutKeys.add(request)
       return this.#resume(cell)
     }
     const ticket = (this.tickets = moveFrame.ticketAfter(this.tickets))
     route.offer()
     const departure = new Departure(cell, request, ticket, startedAt, pauseTimers(cell))
+    departure.carried = carried
     this.#departures.set(route, departure)
     try {
       core.outbound.offer(request.to, address, ticket, route.epoch + 1, snapshot)
     } catch (error) {
       // A snapshot that fits between local threads may be too large for another node.
-      this.#abort(route, departure, core.failures.toTroupeError(error))
+      this.#refused(route, departure, core.failures.toTroupeError(error))
     }
   }
   #resume(cell: Cell, renewed = false): void {
@@ -327,13 +339,19 @@ export class Departures {
     lifecycle.arrive(cell, runsHook)
   }
 
-  /** Aborts an uncommitted move, and resumes the actor on this thread. */
-  #abort(route: LiveRoute, departure: Departure, error: TroupeError): void {
+  /** The cause may be one of a shard's carried keys, which must not keep the others here. */
+  #refused(route: LiveRoute, departure: Departure, error: TroupeError | undefined): void {
+    withoutKeys.add(departure.request)
+    this.#abort(route, departure, departure.carried === undefined ? error : undefined)
+  }
+  /** Aborts an uncommitted move, and resumes the actor on this thread. Without an error, its request is tried again. */
+  #abort(route: LiveRoute, departure: Departure, error: TroupeError | undefined): void {
     const { cell, request, timers } = departure
     this.#departures.delete(route)
     route.rollBack()
     for (const timer of timers) this.#core.timers.set(timer, timer.due)
-    this.#finishRequest(cell, request, error)
+    departure.carried?.takeBack()
+    if (error !== undefined) this.#finishRequest(cell, request, error)
     this.#resume(cell)
     departure.takeIn()
   }
@@ -351,17 +369,14 @@ export class Departures {
     extra!.moving = undefined
     const ms = core.platform.now() - startedAt
     if (request.to >= FIRST_REMOTE_THREAD) {
-      if (core.phase.isLeaving) this.movedOffNode++
+      if (core.phase.isLeaving) this.movedOffNode += 1 + (departure.carried?.cells.size ?? 0)
       noteLeftNode(address, request.to)
       if (extra!.name !== undefined) core.names.moved(extra!.name, address, request.to)
       core.outbound.handoff(request.to, address, moveFrame.CONFIRMED, departure.ticket, 0, core.platform.thread)
     }
-    core.emit('moved', {
-      ...identify(address, cell),
-      from: core.threadIds.place(core.platform.thread),
-      to: core.threadIds.place(request.to),
-      ms,
-    })
+    const move = { from: core.threadIds.place(core.platform.thread), to: core.threadIds.place(request.to), ms }
+    core.emit('moved', { ...identify(address, cell), ...move })
+    departure.carried?.drop(move)
     // Goroutines, tasks and channel ends that stay on this thread may refer to the cell for ever.
     cell.state = cell.init = undefined
     request.done(undefined)
@@ -376,6 +391,7 @@ export class Departures {
       this.#core.outbound.handoff(departure.request.to, address, moveFrame.CANCEL, departure.ticket, 0, 0)
       this.#departures.delete(route!)
       route!.rollBack()
+      departure.carried?.takeBack()
     }
     const moves = extra?.moving?.requests
     if (moves === undefined) return
@@ -411,15 +427,17 @@ export class Departures {
       if (departure.flush !== undefined)
         return void departure.flush.then(() => this.answered({ op, address, from, ticket, value }))
       const isClosed = this.#core.phase.isStoppingAll
-      if (!isClosed && canTransferWork(departure.cell)) return departure.commit(route!)
+      const isStale = departure.carried?.areUntouched === false
+      if (!isClosed && !isStale && canTransferWork(departure.cell)) return departure.commit(route!)
       this.#core.outbound.handoff(from, address, moveFrame.CANCEL, ticket, 0, 0)
+      if (isStale) return this.#refused(route!, departure, undefined)
       const refusal = isClosed
         ? new SystemClosed(`${inMessage(address.id)}: the system is closed`, { actor: address.id, method: 'move' })
         : moveFailure(address, 'late', 'the move took too long for the lease of a lock in its state')
       return this.#abort(route!, departure, refusal)
     }
     const error = unpackError(value() as PackedError)
-    this.#abort(
+    this.#refused(
       route!,
       departure,
       error instanceof TroupeError ? error : moveFailure(address, 'gone', messageOf(error)),

@@ -90,7 +90,7 @@ export class KeyBatches {
     if (!isShardedKey(cell) && !isShard(cell.address.protocol)) return true
     let window = this.#windows.get(request.to)
     if (window === undefined) this.#windows.set(request.to, (window = new Window()))
-    const hasRoom = window.bytes < MAX_BYTES_IN_FLIGHT
+    const hasRoom = window.sizes.has(request) || window.bytes < MAX_BYTES_IN_FLIGHT
     if (hasRoom) window.resize(request, window.estimate)
     else window.waiting.add(cell)
     return hasRoom

@@ -10,6 +10,7 @@ import type { Address } from '../actors/address.ts'
 import {
   type ReceivedSnapshot,
   AS,
+  CARRIED,
   FEED,
   PARENT,
   WATCHERS,
@@ -35,6 +36,8 @@ import { BARE_KEY_ITEMS } from '../frames/move-frame.ts'
 import { Parcel } from '../frames/frame.ts'
 import { withWatcher } from '../turns/watchers.ts'
 import { refExpander } from './ref-lists.ts'
+import { unsealedFrom } from '../values/sealed.ts'
+import { carriedBy, type CarriedKeysWire, newCarriedKey } from './carried-keys.ts'
 
 /** The keys of a batch share one description of their behavior, so it is parsed and loaded only once. */
 const protocols = new WeakMap<RemoteBehavior, Protocol>()
@@ -63,9 +66,31 @@ export function unpack(
   if (loaded !== undefined && plain) return populateCell(cell, loaded, sourceProtocol, list, state)
   const stateCopy = Parcel.retained(state.bytes, state.start, state.end)
   if (state.bytes[state.start] === SHARES) stateCopy.pins = core.platform.sharing!.pinsOf(state.bytes, state.end)
-  return load(core, address, from, sourceProtocol).then(loadedBehavior =>
+  const restored = load(core, address, from, sourceProtocol).then(loadedBehavior =>
     populateCell(cell, loadedBehavior, sourceProtocol, list, stateCopy),
   )
+  const carried = list[CARRIED] as CarriedKeysWire | undefined
+  return carried === undefined ? restored : restored.then(shard => withCarriedKeys(shard, carried, sourceThread))
+}
+async function withCarriedKeys(
+  shard: Cell,
+  [from, model, init, keys, states]: CarriedKeysWire,
+  sourceThread: number,
+): Promise<Cell> {
+  const core = threadOf(shard)
+  const sourceProtocol = protocolOf(core, from[1])
+  const loaded = await load(core, shard.address, from, sourceProtocol)
+  if (loaded.behavior.checkpoint !== undefined) throw new Error('its keys need checkpoints here')
+  const sharedInit = unsealedFrom(init, core, sourceThread) // each start copies it
+  const cells = keys.map((key, at) => {
+    const cell = newCarriedKey(shard, loaded, model, key)
+    cell.init = sharedInit
+    restoreState(cell, sourceProtocol, unsealedFrom(states[at], cell, sourceThread))
+    core.stateChecks.compareFields(cell)
+    return cell
+  })
+  carriedBy.set(shard, new Set(cells))
+  return shard
 }
 /** Completes the metadata of a key that arrives in a batch. */
 function withHeader(cell: Cell, list: readonly unknown[], sourceThread: number): readonly unknown[] {

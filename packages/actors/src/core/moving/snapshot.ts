@@ -27,6 +27,7 @@ import { takesBatches } from './key-batches.ts'
 import { refShortener, type ShortRef } from './ref-lists.ts'
 import { threadOf } from './thread.ts'
 import { standingWorkOf } from '../supervision/standing-work.ts'
+import type { CarriedKeys, CarriedKeysWire } from './carried-keys.ts'
 
 /** A pending call of an actor to itself: a due timer, the end of a watched actor, or the result of a piped promise. */
 type CallData = [timer: number] | [watched: ActorRef] | [method: string, args: unknown[]]
@@ -68,12 +69,14 @@ export type SnapshotMetadata = [
   as?: RoutedRef | undefined,
   pipes?: PipeData[] | undefined,
   areRelativesAtSource?: true | undefined,
+  carried?: CarriedKeysWire | undefined,
 ]
 
 /** Positions in SnapshotMetadata. */
 export const PARENT = 7
 export const WATCHERS = 10
 export const AS = 13
+export const CARRIED = 16
 const INIT = 6
 
 /** A received snapshot: the borrowed bytes of the state, and a function that decodes the metadata for the new cell. */
@@ -89,11 +92,21 @@ const nonEmpty = <T extends readonly unknown[]>(list: T): T | undefined => (list
 // ── packing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Serializes an actor without changing it. Throws a MoveFailed that names the value that is not sendable. */
-export function pack(cell: Cell, { to, isAutomatic, isLastResort = false }: MoveRequest, header?: number): PackedActor {
+export function pack(
+  cell: Cell,
+  { to, isAutomatic, isLastResort = false }: MoveRequest,
+  header?: number,
+  carried?: CarriedKeys,
+): PackedActor {
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    const snapshot = whilePacking(cell, 'move', () => packed(cell, to, metadataOf(cell, to, isLastResort, header)))
+    const keys = carried?.board()
+    const snapshot = whilePacking(cell, 'move', () => {
+      const rest = metadataOf(cell, to, isLastResort, header, carried?.cells)
+      if (keys !== undefined) rest[CARRIED] = keys
+      return packed(cell, to, rest)
+    })
     if (isAutomatic) refuseLoss(cell)
     else if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     return snapshot
@@ -134,13 +147,20 @@ function packed(cell: Cell, to: number, rest: readonly unknown[]): PackedActor {
     `it has ${bytes} bytes; another node takes at most ${MAX_REMOTE_FRAME_BYTES}, so keep the state in several smaller actors`,
   )
 }
-function metadataOf(cell: Cell, to: number, isLastResort: boolean, header: number | undefined): unknown[] {
+function metadataOf(
+  cell: Cell,
+  to: number,
+  isLastResort: boolean,
+  header: number | undefined,
+  carried?: ReadonlySet<unknown>,
+): unknown[] {
   const { turns, pinned, init, parent } = cell
   const extra = cell.extra!
   const isBatched = header !== undefined
-  const children = [...extra.children().map(child => child.address), ...(extra.remoteChildren?.values() ?? [])]
+  const local = extra.children().filter(child => carried?.has(child) !== true)
+  const children = [...local.map(child => child.address), ...(extra.remoteChildren?.values() ?? [])]
   const isShortened = children.length > 0 && takesBatches(threadOf(cell), to)
-  const runtimeState = runtimeStateOf(cell)
+  const runtimeState = runtimeStateOf(cell, carried)
   const { timers, watching, calls, heard, origin } = runtimeState
   const hasRuntimeState = timers.length + watching.length + calls.length + heard.length > 0 || origin !== undefined
   if (isShortened) {
@@ -187,12 +207,15 @@ function isPlain(value: unknown): boolean {
   return value === undefined || typeof value === 'number' || typeof value === 'boolean'
 }
 
-export function runtimeStateOf(cell: Cell): RuntimeStateWire {
+/** Omits the watches of a shard on its `carried` keys. */
+export function runtimeStateOf(cell: Cell, carried?: ReadonlySet<unknown>): RuntimeStateWire {
   const { extra } = cell
   return {
     heard: [...(extra?.lastSequences ?? [])],
     timers: [...(extra?.timers?.values() ?? [])].map(timer => timer.data()),
-    watching: [...(extra?.watching?.values() ?? [])].map(watch => watch.data()),
+    watching: [...(extra?.watching?.values() ?? [])]
+      .filter(({ address }) => carried?.has(address.cell) !== true)
+      .map(watch => watch.data()),
     calls: [
       ...feedOf(cell),
       ...callsOf(cell, extra?.systemQueue),

@@ -12,6 +12,7 @@ import type { Handoffs } from './moves.ts'
 import type { Routes } from './routes.ts'
 import type { LiveRoute } from './live-route.ts'
 import type { SupervisionThread } from '../supervision/thread.ts'
+import type { MovedKeys } from './carried-keys.ts'
 
 export interface MovingThread extends SupervisionThread {
   readonly core: MovingThread
@@ -93,6 +94,7 @@ export interface MovingThread extends SupervisionThread {
     move(address: Address, to: number, until: number): Promise<void>
     shift(address: Address, to: number, until: number): Promise<void>
     ready(address: Address): Promise<void>
+    send(thread: number, operation: 'movedKeys', report: MovedKeys): void
     send(thread: number, operation: 'keyBatch', header: BatchHeader): void
     /** Asks a thread to load a behavior. Rejects if the thread cannot load it. */
     ask(thread: number, operation: 'knows', behavior: [Source | RemoteBehavior, protocol: number]): Promise<unknown>

@@ -129,6 +129,7 @@ const fullSnapshot: CallSchema = {
     ],
     optional(list(items('whole', 'thread', 'text'))),
     optional('flag'),
+    optional(items(behaviorSchema, 'routed', 'any', list('text'), list('any'))),
   ],
   least: 5,
 }

@@ -28,7 +28,7 @@ const NAMES = [
   'adoptGoroutine', 'followAsk', 'cancelAsk', 'followGoroutine', 'backlog',
   'supervise', 'markUnfinished', 'askToEnd', 'channelSides',
   'leftBehind', 'lostTree', 'usedChannels', 'drainChannels',
-  'moveKeys', 'keyBatch', 'bypass',
+  'moveKeys', 'keyBatch', 'bypass', 'movedKeys',
 ] as const
 export type CallName = (typeof NAMES)[number]
 export const callNames: readonly string[] = NAMES

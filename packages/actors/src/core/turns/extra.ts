@@ -270,6 +270,7 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
 
   /** The keyed ref that addresses this actor, if it has one. `ctx.self` returns it. */
   as: RoutedRef | undefined = undefined
+  hasSent = false
   /** True if the actor may start turns only while its node holds a lease (core/groups/lease-gate.ts). */
   leased = false
   /** Set if this actor is its thread's proxy for a sharded or replicated group: that group (core/groups/groups.ts). */

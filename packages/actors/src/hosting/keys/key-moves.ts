@@ -1,12 +1,13 @@
 // Lets a shard that has moved fetch the actors of its keys, with one request for many (core/moving/key-batches.ts).
 import type { AnyRef } from '../../api/ref.ts'
-import type { ActorRef } from '../../core/actors/ref.ts'
+import { ActorRef } from '../../core/actors/ref.ts'
 import { isWorthRetrying } from '../../core/moving/evacuation.ts'
 import { takesBatches } from '../../core/moving/key-batches.ts'
 import { threadOf } from '../../core/moving/thread.ts'
 import { supports } from '../../core/peers/release.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
+import { carriedBy } from '../../core/moving/carried-keys.ts'
 
 const MAX_BATCH_KEYS = 256
 
@@ -45,4 +46,15 @@ export function isPackedForBatches(ref: AnyRef): boolean {
   const { packing } = (ref as unknown as ActorRef).address.core
   const cell = packing?.purpose === 'move' ? (packing.cell as Cell) : undefined
   return cell !== undefined && takesBatches(threadOf(cell), cell.extra!.moving!.requests[0]!.to)
+}
+/** In a shard's `snapshot`: true if this child travels inside the shard, and so gets a new ref. */
+export function isCarried(child: AnyRef): boolean {
+  const { core, cell } = (child as unknown as ActorRef).address
+  return carriedBy.get(core.packing?.cell as Cell)?.has(cell as Cell) === true
+}
+/** In the `started` hook of a shard that has moved: yields the keys that it has carried, with their new refs. */
+export function* carriedKeys(ctx: Sends): Generator<[key: string, child: AnyRef]> {
+  const shard = receiver(ctx).cell as Cell
+  for (const { address, extra } of carriedBy.get(shard) ?? [])
+    yield [extra!.as!.key, new ActorRef(address, shard) as unknown as AnyRef]
 }

@@ -1,28 +1,46 @@
 // A shard's records of its keys' actors as plain data, for a move. No message is held at that point.
-import { isPackedForBatches, refExpander, refShortener } from '@troupe/actors/internal'
+import { isCarried, isPackedForBatches, refExpander, refShortener } from '@troupe/actors/internal'
 import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
 
 /** `isNamed` tells a node of protocol 9 that a replicated actor has its key already. */
 type FullRecord = Omit<KeyedActor, 'waiting' | 'gone'> & { isNamed: true; key: string }
-/** The record of a running child, for a node that knows batches. */
-type ShortRecord = [key: string, child: unknown, used: number]
-export type LiveKeysWire = (FullRecord | ShortRecord)[]
+/**
+ * The records of all running children, for a node that knows batches. Flat lists are much cheaper to encode. A carried
+ * child is null, as it has no ref until it has arrived.
+ */
+type Columns = [keys: string[], children: unknown[], used: number[]]
+export type LiveKeysWire = (FullRecord | Columns)[]
 
 export function packLiveKeys(live: ReadonlyMap<string, KeyedActor>): LiveKeysWire {
   const shorten = refShortener()
+  const records: LiveKeysWire = []
+  const [keys, children, times]: Columns = [[], [], []]
   let mayShorten: boolean | undefined
-  return Array.from(live, ([key, { child, isHosted, resting, used, ending }]) => {
-    if (!isHosted && !ending && (mayShorten ??= isPackedForBatches(child))) return [key, shorten(child as never), used]
-    return { key, child, isHosted, isNamed: true, resting, used, ending }
-  })
+  for (const [key, { child, isHosted, resting, used, ending }] of live) {
+    if (isHosted || ending || !(mayShorten ??= isPackedForBatches(child))) {
+      records.push({ key, child, isHosted, isNamed: true, resting, used, ending })
+      continue
+    }
+    keys.push(key)
+    children.push(isCarried(child) ? null : shorten(child as never))
+    times.push(used)
+  }
+  return keys.length === 0 ? records : [[keys, children, times], ...records]
 }
 
 export function unpackLiveKeys(records: LiveKeysWire): Map<string, KeyedActor> {
   const expand = refExpander()
-  const entryOf = (record: FullRecord | ShortRecord): [string, KeyedActor] => {
-    if (!Array.isArray(record)) return [record.key, { ...record, waiting: 0, gone: undefined }]
-    const child = expand(record[1] as never) as unknown as UntypedRef
-    return [record[0], { child, isHosted: false, used: record[2], ending: false, waiting: 0, gone: undefined }]
+  const live = new Map<string, KeyedActor>()
+  for (const record of records) {
+    if (!Array.isArray(record)) {
+      live.set(record.key, { ...record, waiting: 0, gone: undefined })
+      continue
+    }
+    const [keys, children, times] = record
+    keys.forEach((key, at) => {
+      const child = (children[at] === null ? undefined : expand(children[at] as never)) as unknown as UntypedRef
+      live.set(key, { child, isHosted: false, used: times[at]!, ending: false, waiting: 0, gone: undefined })
+    })
   }
-  return new Map(records.map(entryOf))
+  return live
 }

@@ -9,6 +9,7 @@ import { refExpander, type ShortRef } from '../../moving/ref-lists.ts'
 import { evacuate, type EvacuationLimits } from '../../upgrade/evacuation.ts'
 import type { Moment, ThreadNumber } from '../../values/local-numbers.ts'
 import { behaviorSchema, byAll, byNode, cellOf, list, shortRefSchema } from '../call-schemas.ts'
+import { emitMovedKeys, type MovedKeys } from '../../moving/carried-keys.ts'
 
 export const moveCalls = {
   move: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
@@ -29,6 +30,7 @@ export const moveCalls = {
   keyBatch: byAll(['whole', behaviorSchema, 'ref', 'routed'], (core, header: BatchHeader, from) => {
     core.handoffs.batches.headers.set(from, header)
   }),
+  movedKeys: byNode((core, report: MovedKeys) => emitMovedKeys(core, report)),
   sample: byNode(core => sample(core)),
   /** Shares load-balancing hints, such as a handler's measured turn duration, between the threads of one process. */
   balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
