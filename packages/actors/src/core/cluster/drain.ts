@@ -10,7 +10,6 @@ import type { Cell } from '../turns/cell.ts'
 import { MoveFailed, messageOf } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import { emptyThread, type Round } from '../supervision/emptying.ts'
-import { stoppingMs } from '../supervision/stage-times.ts'
 import { roleOf } from '../supervision/work-rules.ts'
 import { drainTargets, hasCodeOf } from '../supervision/drain-targets.ts'
 import { moveAway } from '../moving/evacuation.ts'
@@ -28,7 +27,7 @@ const NODE_DISCOVERY_MS = 100
 const COMMIT_GRACE_MS = 1_000
 
 /** The result of draining one thread. `busy`: the thread had a movable actor, or a move was in progress. */
-export type ThreadDrainResult = [moved: number, busy: boolean, cut: Cut[], isLate: boolean]
+export type ThreadDrainResult = [moved: number, busy: boolean, cut: Cut[]]
 
 export class Drain {
   readonly #core: ClusterThread
@@ -44,7 +43,6 @@ export class Drain {
   readonly #seen = new Set<Cell>()
   /** True if an actor was moving to or from this thread during the drain. */
   #sawMove = false
-  #isLate = false
   #nextTarget = 0
 
   /** Marks the thread as leaving. */
@@ -85,7 +83,7 @@ export class Drain {
     for (const [cell, why] of this.#staying) refusalOf.set(cell, why)
     const moved = core.handoffs.departures.movedOffNode
     core.handoffs.departures.movedOffNode = 0
-    return [moved, this.#sawMove || this.#seen.size > this.#staying.size, cuts, this.#isLate]
+    return [moved, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
   }
   async #advance(round: Round): Promise<boolean> {
     const core = this.#core
@@ -94,24 +92,22 @@ export class Drain {
       host => host.status === 'running' && !host.extra!.handover!.toOtherNodes(),
     )
     const here = round.move.filter(cell => !this.#staying.has(cell))
-    const { until, cutAt, stage } = this.#order
-    const movesEnd = stage === 'drain' ? until : Math.max(cutAt, until - stoppingMs(here.length))
-    this.#isLate = platform.now() > movesEnd
-    if (this.#isLate) return true
+    const { until } = this.#order
+    if (platform.now() > until) return true
     for (const cell of here) this.#seen.add(cell)
     const isMoving = handoffs.departures.leaving.length + handoffs.arrivals.size > 0
     this.#sawMove ||= isMoving
     // A move that is committed has no deadline, and its target may be blocked.
-    const limitMs = movesEnd + COMMIT_GRACE_MS - platform.now()
-    if (here.length > 0) await withTimeout(core, limitMs, this.#moveAll(here, movesEnd))
+    const limitMs = until + COMMIT_GRACE_MS - platform.now()
+    if (here.length > 0) await withTimeout(core, limitMs, this.#moveAll(here))
     if (here.length > 0 || isMoving || this.#work.isAwaited(round, busyHosts.length > 0)) return false
     // Wait until the other threads of this node have received what this thread sent, including spawns.
     await withTimeout(core, limitMs, Promise.all(core.others().map(thread => handoffs.senders.flushed(thread))))
     return this.#movable.length === 0
   }
 
-  async #moveAll(cells: readonly Cell[], until: number): Promise<void> {
-    const { cutAt } = this.#order
+  async #moveAll(cells: readonly Cell[]): Promise<void> {
+    const { until, cutAt } = this.#order
     const { refused } = await moveAway(
       this.#core,
       cells,

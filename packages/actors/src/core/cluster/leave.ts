@@ -9,7 +9,7 @@
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
 import { handOver, type HandoverStep } from '../channels/handover.ts'
 import { Drain, type ThreadDrainResult } from './drain.ts'
-import { isLostToDeadline, joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
+import { joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
 import { type ActorId, isLoss, NodeRefused, SystemClosed } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
@@ -89,8 +89,7 @@ export async function drainNode(
     // A lost thread's actors come back on its replacement, where the next round finds them.
     if (silent.length > 0) await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
     const isEmpty = round > 1 && silent.length === 0 && !results.some(([, busy]) => busy)
-    const isLate = core.platform.now() > order.until || results.some(([, , , late]) => late)
-    if (!isEmpty && !isLate) continue
+    if (!isEmpty && core.platform.now() <= order.until) continue
     if (order.stage === 'leave') return { moved, left: [], cut } // the last drain makes the list
     const lists = others.map(thread => leftOn(thread, silent.includes(thread)))
     const left = joinLists(await Promise.all([leftBehind(core, order.stage === 'last'), ...lists]))
@@ -139,8 +138,6 @@ export async function leaveNode(
   const { moved, left, cut = [] } = await drainNode(core, ending, { ...order, stage: 'last' })
   if (!ending.isOvertaken()) logLosses(core, left)
   const lost = left.filter(one => one.lost).length
-  // Moves that have ended early, to leave time for the stops, have used up the deadline too.
-  if (ending.deadline.at === until && left.some(isLostToDeadline)) ending.deadline.at = core.platform.now()
   grantOvertime(core, ending)
   const close = new Close(core, ending)
   if (left.length > 0) await close.stopHooked()

@@ -71,7 +71,6 @@ export const MIN_LAST_STAGE_MS = 500
 export const MIN_STEP_MS = 1_000
 /** The least time for the store, so that a batch in flight can end. */
 export const MIN_STORE_MS = 250
-const ACTORS_STOPPED_IN_100_MS = 3_000
 const MIN_JOBS_MS = 100
 const MAX_CHANNELS_MS = 2_000
 const OVERTIME_MS = 3_000
@@ -118,9 +117,3 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
 }
 
 const lessExitReserve = (ms: number): number => ms - Math.min(ms / 4, MAX_EXIT_RESERVE_MS)
-
-/**
- * The time that a leave keeps for stopping the actors that have not moved, in steps of 100 ms. An actor stops faster
- * than it moves, so this never cuts short a leave that would have moved them all.
- */
-export const stoppingMs = (actors: number): number => 100 * Math.floor(actors / ACTORS_STOPPED_IN_100_MS)
