@@ -60,11 +60,14 @@ export class IndexFiller {
     this.#hasRetriedFailed ||= status.failed === 0
     const work = remainingOf(status) + (this.#hasRetriedFailed ? 0 : status.failed)
     if (work === 0) return status
-    this.#filling ??= this.#fill(work)
-      .catch(() => {}) // The store reports its outages itself, and the next update goes on.
-      .finally(() => (this.#filling = undefined))
+    const fill = (): Promise<void> =>
+      (this.#filling ??= this.#fill(work)
+        .catch(() => {}) // The store reports its outages itself, and the next update goes on.
+        .finally(() => (this.#filling = undefined)))
+    // A fill that is under way may have passed the keys that the caller has just written.
+    const filled = work <= MAX_AWAITED_KEYS && this.#filling !== undefined ? this.#filling.then(fill) : fill()
     if (work > MAX_AWAITED_KEYS) return status
-    await core.noted(withTimeout(core, MAX_WAIT_MS, this.#filling), 'the store')
+    await core.noted(withTimeout(core, MAX_WAIT_MS, filled), 'the store')
     return await this.#status()
   }
 
