@@ -523,6 +523,17 @@ describe('children', () => {
     }),
   )
 
+  test('ctx.child twice with one key: the retried child keeps the input of the first call', () =>
+    inWorld(async world => {
+      deployed.part = (ctx, name) => steps(ctx, name as string, 'ship')
+      deployed.job = async ctx => {
+        await ctx.child(part, 'mail', { key: 'shared' }).catch(() => step(ctx, 'note'))
+        await ctx.child(part, 'fax', { key: 'shared' })
+      }
+      await fail(world, 'ship')
+      expect(await retry(world)).toEqual(['ship'])
+    }))
+
   test('a retry that fails before its child does not forget it, and one that was retried alone is not repeated', () =>
     inWorld(async world => {
       deployed.part = ctx => steps(ctx, 'mail', 'ship')

@@ -130,6 +130,8 @@ export interface EarlierCall extends Pick<CallId, 'kind' | 'name'> {
     'key' | 'renewals' | 'firstCall' | 'thrown' | 'calls' | 'sent' | 'hasActed' | 'hasManyTransactions'
   >
   readonly isUndone?: true
+  /** Set if an earlier call of the run has started the same child. */
+  readonly sharesChild?: true
 }
 
 /** Something that has reached a run from outside. It is stored until the run consumes it. */

@@ -51,7 +51,7 @@ export function onChildRetry(run: Resident, start: ChildStart, isUndone: boolean
   if (state.parent?.group === start.parent.group && state.parent.key === start.parent.key) {
     state.parent = start.parent
     // the input may hold the results of steps that the parent has done again. A later part has an input of its own
-    if (mustRun && (state.continued === undefined || isUndone))
+    if (mustRun && !start.keepsInput && (state.continued === undefined || isUndone))
       keyData.setRow(INPUT_ROW, keyData.encode(start.input, 'input'))
   }
   if (mustRun) startOver(run)

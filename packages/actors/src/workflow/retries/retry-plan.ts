@@ -47,7 +47,14 @@ export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): R
   }
   const firstFailure = history.entries.findIndex(entry => history.repeated.has(entry) || wasCutOff(entry))
   const mustFit = history.entries.slice(0, firstFailure < 0 ? undefined : firstFailure)
-  return { calls: [...calls.values()], mustFit, warning: compensationWarning(history) }
+  return { calls: markSharedChildren([...calls.values()]), mustFit, warning: compensationWarning(history) }
+}
+
+/** Of several calls with the key of one child, only the first has given it its input. */
+function markSharedChildren(calls: readonly EarlierCall[]): EarlierCall[] {
+  const childOf = ({ child }: EarlierCall): string => JSON.stringify([child?.group, child?.key])
+  const first = new Map(calls.toSorted((a, b) => b.id - a.id).map(call => [childOf(call), call]))
+  return calls.map(call => (call.child && first.get(childOf(call)) !== call ? { ...call, sharesChild: true } : call))
 }
 
 /** A journal cannot tell a compensation from a notification, so repeating the earlier steps could do them twice. */

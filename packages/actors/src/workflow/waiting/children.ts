@@ -21,6 +21,8 @@ const MAX_PARENT_KEY_CHARS = 100
 /** The argument of the handler that starts a child. Stored messages contain it. */
 export interface ChildStart {
   readonly input: unknown
+  /** In a retry: true if another call has started the child, whose journal need not fit this input. */
+  readonly keepsInput?: boolean
   readonly parent: Watcher
   /** False if the parent does not wait for the child's end. */
   readonly isAwaited: boolean
@@ -56,8 +58,10 @@ export function startChild(store: RunStore, ledger: Ledger, task: Task, earlier?
   entry.child = child
   warnIfMissing(store.keyData, child)
   ledger.touch(task)
-  if (earlier?.child?.key === child.key)
-    return ledger.defer(() => store.tell(child, RETRY_CHILD, start, earlier.isUndone === true), text.length)
+  if (earlier?.child?.key === child.key) {
+    const again = earlier.sharesChild ? { ...start, keepsInput: true } : start
+    return ledger.defer(() => store.tell(child, RETRY_CHILD, again, earlier.isUndone === true), text.length)
+  }
   ledger.defer(
     () => store.tell(child, START_CHILD, { ...start, ...reserve(store, definition, child, text) }),
     text.length,
