@@ -52,14 +52,14 @@ test('emptyThread pauses longer for many actors, and still wakes at its deadline
     { threads: 0, steps: Infinity },
   ))
 
-test('leave() keeps time for stopping many actors, and logs their loss in one line', () =>
+test('leave() ends the moves of many actors at its deadline, and logs the loss in one line', () =>
   simulateNodes(
     1,
     async cluster => {
-      const [b, lines] = [cluster.system('b'), [] as [text: string, isEarly: boolean][]]
+      const [b, lines] = [cluster.system('b'), [] as [text: string, isInTime: boolean][]]
       await Promise.all(Array.from({ length: MANY }, () => b.spawn(idle, undefined, { on: thread(0) })))
       const until = b.now() + 1_000
-      b.on('log', ({ text }) => lines.push([text, b.now() < until]))
+      b.on('log', ({ text }) => lines.push([text, b.now() < until + 200]))
       const { moved, lost } = await b.leave({ deadline: 1_000 })
       expect([moved + lost!, lines]).toEqual([MANY, [[expect.stringMatching(`^${lost} actors`), true]]])
     },

@@ -40,7 +40,7 @@ test('a document that says something else is told apart, and so is one without a
 })
 
 test('it has each message, and no other', () => {
-  const others = ['HANDOFF_WORDS', 'REVIVED', 'MAX_MOVES', 'MAX_TICKET'] // a length, a ticket, and limits
+  const others = ['HANDOFF_WORDS', 'BARE_KEY_ITEMS', 'REVIVED', 'MAX_MOVES', 'MAX_TICKET'] // a length, a ticket, and limits
   const known = Object.entries(messages).filter(([name, value]) => typeof value === 'number' && !others.includes(name))
   expect(firstCells(document, '| message |').toSorted()).toEqual(known.map(([name]) => name).toSorted())
 })
