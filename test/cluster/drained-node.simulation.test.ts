@@ -30,3 +30,20 @@ describe.for(['a', 'b'])('system.drain() on %s', drained => {
     }),
   )
 })
+
+test.for(['abc', 'acb', 'bac', 'bca', 'cab', 'cba'])(
+  'sharded keys answer after a drain of one node and a kill of another: %s',
+  order =>
+    simulateNodes(1, async cluster => {
+      const [drained, killed, survivor] = order.split('') as [string, string, string]
+      const system = cluster.system(survivor)
+      const group = await system.spawn(sharded(list, { shards: 8 }))
+      const readAll = () => Promise.all(Array.from({ length: 24 }, (_, key) => group.at(String(key)).ask.all()))
+      await readAll()
+      await cluster.system(drained).drain()
+      await system.sleep(3_000)
+      cluster.kill(killed)
+      await system.sleep(15_000)
+      await expect(readAll()).resolves.toHaveLength(24)
+    }),
+)

@@ -1,11 +1,18 @@
 // Calls share the links and threads with the moves of a leave, so those must not all start at once.
+import { behavior } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { receiver } from '../../packages/actors/test/fixtures/store-access.ts'
-import { tally } from './actors.ts'
 
 const KEYS = 2_400
+/** The hook keeps its shard from carrying it, so each key has a move of its own. */
+const tally = behavior(import.meta, {
+  name: 'tally',
+  state: () => 0,
+  stopping() {},
+  handlers: { work: ctx => ++ctx.state },
+})
 
 test('the keys of many shards leave a node a part at a time', () =>
   simulateNodes(

@@ -4,7 +4,7 @@
 //   membership changes ──▶ coordinator ── make ──▶ regions, one on each node ── spawn ──▶ shards
 //                               ├──────── write ─▶ regions: each has a copy of the table
 //                               └──────── move ──▶ shards, whose keys' actors follow them
-import { behavior, type Context, type Ended, type Later, type Ref } from '@troupe/actors'
+import { ActorStopped, behavior, type Context, type Ended, type Later, type Ref } from '@troupe/actors'
 import {
   declareTraits,
   isFromGoneNode,
@@ -213,7 +213,7 @@ async function reconcile(ctx: CoordinatorContext): Promise<void> {
   state.again = false
   const admitted = sites(ctx).filter(site => site.state !== 'joining')
   removeDepartedNodes(state, admitted)
-  const all = admitted.some(cannotRunActors) ? await withoutBlockedNodes(ctx, admitted) : admitted
+  const all = admitted.some(takesNoInvitation) ? await withoutRegionless(ctx, admitted) : admitted
   await invite(ctx, all)
   if (!isComplete(state, all)) return // each missing node eventually joins or is declared down
   if (state.shown.epoch === 0) await takeOver(ctx)
@@ -257,15 +257,15 @@ function removeDepartedNodes({ members, invited }: State, all: readonly Site[]):
   for (const id of invited.keys()) if (!present.has(id)) invited.delete(id)
 }
 
-/** True if the node runs its actors on its main thread and that thread is blocked, so the node cannot answer. */
-function cannotRunActors({ blocked, threads }: Site): boolean {
-  return blocked && threads.includes(0)
+/** True if the node is drained, or runs its actors on its main thread and that thread is blocked. */
+function takesNoInvitation({ state, blocked, threads }: Site): boolean {
+  return state === 'leaving' || (blocked && threads.includes(0))
 }
-/** Filters out blocked nodes without a region. They cannot answer an invitation, and hold no shard and no table. */
-async function withoutBlockedNodes(ctx: CoordinatorContext, all: readonly Site[]): Promise<Site[]> {
+/** Filters out the nodes that have no region, and cannot get one. They hold no table. */
+async function withoutRegionless(ctx: CoordinatorContext, all: readonly Site[]): Promise<Site[]> {
   const { group, members } = ctx.state
   const takesPart = async (site: Site): Promise<boolean> =>
-    !cannotRunActors(site) || members.has(site.id) || (await hasRegion(ctx, site.id, group))
+    !takesNoInvitation(site) || members.has(site.id) || (await hasRegion(ctx, site.id, group))
   const verdicts = await Promise.all(all.map(takesPart))
   return all.filter((_, at) => verdicts[at])
 }
@@ -350,9 +350,14 @@ async function allocate(ctx: CoordinatorContext, nodes: readonly Site[]): Promis
 /** Writes the table to every region that lacks it. Throws if a region is unreachable. */
 async function replicateTable(ctx: CoordinatorContext): Promise<void> {
   const { table, members } = ctx.state
-  const behind = [...members.values()].filter(({ epoch }) => epoch !== table.epoch)
-  const written = behind.map(async member => {
-    const isAccepted = await member.keeper.ask.write(ctx.self.id, table)
+  const behind = [...members].filter(([, { epoch }]) => epoch !== table.epoch)
+  const written = behind.map(async ([node, member]) => {
+    const isAccepted = await member.keeper.ask.write(ctx.self.id, table).catch((error: unknown) => {
+      // A drain moves a node's region to another node, with which it may be lost.
+      const isDrained = sites(ctx).some(({ id, state }) => id === node && state === 'leaving')
+      if (isDrained && (error instanceof ActorStopped || isGone(ctx, member.keeper))) members.delete(node)
+      throw error
+    })
     if (isAccepted) member.epoch = table.epoch
     else throw new Superseded()
   })
