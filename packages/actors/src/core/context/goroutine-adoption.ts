@@ -24,6 +24,7 @@ import { movedOnError } from '../turns/waits.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { type ContextThread, threadOf } from './thread.ts'
 import { statusChange } from '../turns/status.ts'
+import { hasCode } from '../turns/legacy/rules.ts'
 
 /** What the new goroutine wants: to stand for the earlier one, to run in its place, or only to learn its outcome. */
 export type AdoptionWish = 'adopt' | 'replace' | 'await'
@@ -33,10 +34,7 @@ export type AdoptionAnswer = 'different' | 'superseded' | 'ended' | ['value', un
 const IS_REPLACED = 'started() has begun it again, elsewhere or with newer code'
 const HAS_ENDED =
   'has ended after a move, and starts again, as a stopping hook or an abort listener may have told it to end. If so, call task.stop() there. If its job must run only once, give it a localName in the options of ctx.go'
-/** The source of a function with plain parameters and an empty body. */
-const EMPTY_FUNCTION = /^[\w$\s,()]*(=>\s*)?\{\s*\}$/
 
-const hasCode = (hook: unknown): boolean => typeof hook === 'function' && !EMPTY_FUNCTION.test(String(hook))
 const innermostOf = (from: Source): Source => ('inner' in from ? innermostOf(from.inner) : from)
 
 // ── on the thread of the actor ─────────────────────────────────────────────────────────────────────────────────

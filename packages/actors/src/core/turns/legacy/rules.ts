@@ -15,6 +15,12 @@ import { type CountedChannel, HeldSlots } from './held-slots.ts'
 export { TrackedAbort } from './abort-delivery.ts'
 export type { CountedChannel }
 
+/** The source of a function with plain parameters and an empty body. */
+const EMPTY_FUNCTION = /^[\w$\s,()]*(=>\s*)?\{\s*\}$/
+
+/** True if a `stopping` hook may have told an unnamed goroutine to return. */
+export const hasCode = (hook: unknown): boolean => typeof hook === 'function' && !EMPTY_FUNCTION.test(String(hook))
+
 /** True if the abort has probably ended a wait between two jobs, and no job. */
 export function isErrorOfIdleWait(error: unknown): boolean {
   return error instanceof Aborted
