@@ -13,7 +13,7 @@ import { hasSentToChannels } from '../channels/send-order.ts'
 import { cutContext } from '../supervision/cuts.ts'
 import { arrive } from '../supervision/lifecycle.ts'
 import { Cell } from '../turns/cell.ts'
-import { link, type MoveRequest, unlink } from '../turns/extra.ts'
+import { link, type MoveRequest } from '../turns/extra.ts'
 import { whilePacking } from '../turns/kept-work.ts'
 import { setStatus } from '../turns/status.ts'
 import { type Sealed, sealedBy } from '../values/sealed.ts'
@@ -103,12 +103,12 @@ export class CarriedKeys {
   get areUntouched(): boolean {
     return this.cells.values().every(cell => cell.status === 'leaving' && isQuiet(cell))
   }
-  commit(): void {
+  /** Call this once the shard has left. */
+  commit(to: number): void {
     for (const cell of this.cells) {
       cutContext(cell)
       setStatus(cell, 'moved')
-      unlink(this.#shard, cell)
-      cell.core.directory.remove(cell)
+      threadOf(cell).left(cell, to)
     }
   }
   /** Reports the confirmed move. One event for each key would cost this thread a third of the whole move. */

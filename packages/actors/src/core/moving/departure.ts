@@ -54,16 +54,16 @@ export class Departure {
     const { subscribers } = route
     const { to } = request
     if (to >= FIRST_REMOTE_THREAD) core.checkpoints.given(cell, to)
-    this.carried?.commit()
     transferWork(cell)
     cutContext(cell)
     setStatus(cell, 'moved')
-    core.left(cell)
+    core.left(cell, to)
     extra?.parked?.putBackAll()
     this.sendAhead(route, extra?.interleavedQueue)
     this.sendAhead(route, cell.mailbox)
     cell.mailbox = undefined
     route.commit(to)
+    this.carried?.commit(to)
     core.outbound.handoff(to, address, moveFrame.COMMIT, ticket, route.epoch, core.platform.thread, {
       value: threadNumbers(subscribers),
     })

@@ -28,7 +28,7 @@ export interface MovingThread extends SupervisionThread {
    * `left`: an actor has moved to another thread. `arrived`: an actor has moved here, but frames do not yet go directly
    * into its mailbox.
    */
-  left(cell: Cell): void
+  left(cell: Cell, to: number): void
   arrived(cell: Cell): void
   /** Completes the closing of this thread if its last actor has stopped or left. */
   checkClosed(): void

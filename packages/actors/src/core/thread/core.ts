@@ -272,7 +272,7 @@ export class Core extends Messaging implements BalanceThread {
     this.checkClosed()
   }
   /** Removes an actor that has moved to another thread, and updates its local parent and children. */
-  left(cell: Cell): void {
+  left(cell: Cell, _to: number): void {
     const { address, extra, parent } = cell
     this.closeStages.untrack(cell)
     this.directory.remove(cell)

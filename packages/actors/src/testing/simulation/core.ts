@@ -43,11 +43,10 @@ export class SimCore extends Core {
     this.#thread.world.scheduler.story.event(this.#thread, event, data)
     super.emit(event, data)
   }
-  override left(cell: Cell): void {
+  override left(cell: Cell, to: number): void {
     const { story } = this.#thread.world.scheduler
-    if (isUsersActor(cell.address))
-      story.about(cell, '»', `moves to thread ${placeOf(this, cell.extra!.moving!.requests[0]!.to)}`)
-    super.left(cell)
+    if (isUsersActor(cell.address)) story.about(cell, '»', `moves to thread ${placeOf(this, to)}`)
+    super.left(cell, to)
   }
   override removed(cell: Cell): void {
     const { story, disturber } = this.#thread.world.scheduler
