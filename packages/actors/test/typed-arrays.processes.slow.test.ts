@@ -19,7 +19,7 @@ test('the trace shows the buffer that moved() detaches', () => {
 })
 
 test('a start, and large inits, asks, replies, channel values and moves detach no buffer', () => {
-  const code = `for (const value of [new Uint8Array(100_000), new Uint8Array(3e6), 'x'.repeat(3e6)]) {
+  const code = `for (const value of [new Uint8Array(100_000), new Uint8Array(3e6), 'x'.repeat(2 ** 21)]) {
     const ref = await system.spawn(keeper, value, { on })
     await ref.ask.echo(value)
     await ref.move(thread(0))
