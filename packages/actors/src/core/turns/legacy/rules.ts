@@ -47,7 +47,8 @@ export class ImplicitCleanup {
       const { isSeen } = scope
       if (!scope.cancelWaits(isSeen ? ['lock', 'ask'] : ['lock'])) return
       scope.noteReported()
-      if (isSeen) warnOfCutCleanup(this.#cell)
+      // A closing system stops the other side of the channel too, so the wait would not end in a shield either.
+      if (isSeen && !this.#cell.core.phase.isStoppingAll) warnOfCutCleanup(this.#cell)
     })
   }
   stopTimer(): void {
