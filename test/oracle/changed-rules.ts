@@ -18,5 +18,9 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       tests: /under-way\/supervised.*a second call joins the running goroutine/,
       why: 'The log warns of a start whose different arguments never run.',
     },
+    {
+      tests: /goroutines\.threads.*is no use once it has ended/,
+      why: 'Cleanup may read ctx.signal and ctx.mailbox after the end.',
+    },
   ],
 }

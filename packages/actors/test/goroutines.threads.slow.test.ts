@@ -353,7 +353,8 @@ onBoth((the, threads) => {
         () => ref.ask.notes(),
         made => made.length === names.length,
       )
-      expect(notes).toEqual(names.map(name => `${name}: ${TurnEnded.name}`))
+      const readable = ['mailbox', 'signal']
+      expect(notes).toEqual(names.map(name => `${name}: ${readable.includes(name) ? 'nothing' : TurnEnded.name}`))
     })
   })
 

@@ -6,7 +6,7 @@ import { type Restart, restartsOf, trafficOf } from './traffic.ts'
 const bytesOf = (some: readonly Restart[]): number =>
   some
     .flatMap(({ traffic }) => [...traffic])
-    .filter(([kind]) => !/names of (protocols|methods)/.test(kind))
+    .filter(([kind]) => !/names of (protocols|methods)|failure/.test(kind))
     .reduce((sum, [, { bytes }]) => sum + bytes, 0)
 
 test('a node that restarts costs the others no more for all that have restarted before', async () => {
@@ -14,6 +14,8 @@ test('a node that restarts costs the others no more for all that have restarted 
   const restarts = await restartsOf(3, rounds, 1)
   const [, second, , , last] = Array.from({ length: rounds }, (_, at) => bytesOf(restarts.slice(3 * at, 3 * at + 3)))
   expect(last).toBeLessThan(1.3 * second!)
+  // Failures depend on which calls meet the node's end, and their size on their stack, so they have their own limit.
+  expect(Math.max(...restarts.map(({ traffic }) => traffic.get('failure')?.frames ?? 0))).toBeLessThan(8)
   // two of others, the hub's own, and up to 7 that a simulated node begins with
   expect(Math.max(...restarts.map(({ numbers }) => numbers))).toBeLessThan(16)
 })
