@@ -1,7 +1,7 @@
 // An actor that streams its replies with `produce`, and code that reads them.
 import { behavior, goroutine, type ProduceOptions, type Receiver, refusal, type Sender } from '@troupe/actors'
 
-export const TooLong = refusal('too-long', 'the answer is too long')
+const TooLong = refusal('too-long', 'the answer is too long')
 
 /** What the producer does after it has sent 1 and 2. One that `waits` returns quietly when its signal aborts. */
 export type Ending = 'returns' | 'throws' | 'refuses' | 'waits' | 'goes on'

@@ -7,7 +7,8 @@ export const notes: unknown[] = []
 export const reports: string[] = []
 export const note = (what: unknown): void => void notes.push(what)
 /** A wait that belongs to no scope, like a query to a database. */
-export const pause = (ms: number, signal?: AbortSignal): Promise<unknown> => select({ done: after(ms) }, signal && { signal })
+export const pause = (ms: number, signal?: AbortSignal): Promise<unknown> =>
+  select({ done: after(ms) }, signal && { signal })
 
 export function staged(play: (sim: Simulation, cluster: SimulatedNodes) => Promise<void>): Promise<void> {
   notes.length = reports.length = 0

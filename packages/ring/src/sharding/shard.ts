@@ -188,8 +188,8 @@ async function start(
   why: 'spawned' | 'restarted' | 'moved' | 'revived',
 ): Promise<void> {
   for (const [key, child] of carriedKeys(ctx)) {
-    ctx.state.live.get(key)!.child = child as UntypedRef
-    ctx.watch(child as UntypedRef, 'ended', key)
+    ctx.state.live.get(key)!.child = child
+    ctx.watch(child, 'ended', key)
   }
   registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
   chooseDrainTarget(ctx, async () => nextOwner(ctx, settings))

@@ -56,5 +56,5 @@ export function isCarried(child: AnyRef): boolean {
 export function* carriedKeys(ctx: Sends): Generator<[key: string, child: AnyRef]> {
   const shard = receiver(ctx).cell as Cell
   for (const { address, extra } of carriedBy.get(shard) ?? [])
-    yield [extra!.as!.key, new ActorRef(address, shard) as unknown as AnyRef]
+    yield [extra!.as!.key, new ActorRef(address, shard)]
 }
