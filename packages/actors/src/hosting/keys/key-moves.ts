@@ -55,6 +55,5 @@ export function isCarried(child: AnyRef): boolean {
 /** In the `started` hook of a shard that has moved: yields the keys that it has carried, with their new refs. */
 export function* carriedKeys(ctx: Sends): Generator<[key: string, child: AnyRef]> {
   const shard = receiver(ctx).cell as Cell
-  for (const { address, extra } of carriedBy.get(shard) ?? [])
-    yield [extra!.as!.key, new ActorRef(address, shard)]
+  for (const { address, extra } of carriedBy.get(shard) ?? []) yield [extra!.as!.key, new ActorRef(address, shard)]
 }
