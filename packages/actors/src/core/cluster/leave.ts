@@ -9,7 +9,7 @@
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
 import { handOver, type HandoverStep } from '../channels/handover.ts'
 import { Drain, type ThreadDrainResult } from './drain.ts'
-import { joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
+import { decodeList, joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
 import { type ActorId, isLoss, NodeRefused, SystemClosed } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
@@ -73,9 +73,9 @@ export async function drainNode(
     return withTimeout(core, Math.max(0, order.until - core.platform.now()) + marginMs, result)
   }
   const leftOn = async (thread: number, isSilent: boolean): Promise<Left[]> => {
-    const left = isSilent ? undefined : await ask<Left[]>(thread, 'leftBehind')
+    const left = isSilent ? undefined : await ask<string>(thread, 'leftBehind')
     const why = `it ${core.peers.hasLost(thread) ? 'was lost' : 'is blocked'}, and ${MAY_HAVE_ACTORS}`
-    return left ?? [{ actor: core.threadIds.describe(thread) as ActorId, why }]
+    return left === undefined ? [{ actor: core.threadIds.describe(thread) as ActorId, why }] : decodeList(left)
   }
   // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
   for (let moved = 0, round = 1; ; round++) {

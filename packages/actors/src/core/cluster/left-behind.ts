@@ -32,6 +32,7 @@ const LATE = 'its handler, its step or its move did not end in time, or no other
 /** How long the list waits for other nodes: to confirm the last moves, and again to name descendants. */
 const ANSWER_TIMEOUT_MS = 500
 const CONFIRMATION_POLL_MS = 5
+const LISTED_ROLES = new Set(['actor', 'goroutine'])
 
 /** Why a drain has given an actor up. The later drains of a leave may have no time to find that out again. */
 export const refusalOf = new WeakMap<Cell, string>()
@@ -39,7 +40,7 @@ export const refusalOf = new WeakMap<Cell, string>()
 /** Lists the actors of this thread. `isFinal`: they are about to stop. */
 export async function leftBehind(core: ClusterThread, isFinal: boolean): Promise<Left[]> {
   const { directory, handoffs, platform, nodes } = core
-  const here = (): Cell[] => [...directory].filter(cell => ['actor', 'goroutine'].includes(roleOf(cell)))
+  const here = (): Cell[] => [...directory].filter(cell => LISTED_ROLES.has(roleOf(cell)))
   const otherwise = nodes.hosting.every(({ state }) => state === 'leaving') ? NO_OTHER_NODE : LATE
   const why = (cell: Cell): string => reasonOf(cell) ?? otherwise
   if (!isFinal) return here().map(cell => ({ ...identify(cell.address, cell), why: why(cell) }))
@@ -50,7 +51,8 @@ export async function leftBehind(core: ClusterThread, isFinal: boolean): Promise
   const cells = here().concat(handoffs.departures.leaving)
   const own = cells.flatMap(cell => describeEnd(cell, why(cell)))
   const below = cells.flatMap(cell => {
-    const away = [...(cell.extra?.remoteChildren?.values() ?? [])].filter(child => !directory.at(core.routes.of(child)))
+    if (cell.extra?.remoteChildren === undefined) return []
+    const away = [...cell.extra.remoteChildren.values()].filter(child => !directory.at(core.routes.of(child)))
     return away.map(child => askForTree(core, child, `its ancestor ${cell.address.id} could not move: ${why(cell)}`))
   })
   return own.concat((await Promise.all(below)).flat())
@@ -67,7 +69,7 @@ function reasonOf(cell: Cell): string | undefined {
 function describeEnd(cell: Cell, why: string): Left[] {
   const { address, extra, state } = cell
   const isLost = roleOf(cell) === 'actor' && extra?.transactions === undefined && !managesOwnWork(cell)
-  const entries: Left[] = [{ ...identify(address, cell), why, ...(isLost && { lost: true }) }]
+  const entries: Left[] = [Object.assign(identify(address, cell), isLost ? { why, lost: true as const } : { why })]
   const idleKeys = typeof state === 'object' ? traitsOf(address.protocol)?.idleKeys?.(state as never) : undefined
   for (const key of idleKeys ?? []) entries.push({ actor: address.id, key, why, lost: true })
   return entries
@@ -88,11 +90,33 @@ async function askForTree(core: ClusterThread, address: Address, why: string): P
   return tree ?? [{ ...identify(address), why, lost: true }]
 }
 
+/** A thread's list on its way to the main thread. It is made after the deadline, and JSON is quickest for so much text. */
+export function encodeList(list: readonly Left[]): string {
+  const reasons = new Map<string, number>()
+  const rows = list.map(({ actor, key, why, lost }): Row => {
+    if (!reasons.has(why)) reasons.set(why, reasons.size)
+    return [actor, key ?? null, reasons.get(why)!, lost === true]
+  })
+  return JSON.stringify([[...reasons.keys()], rows])
+}
+export function decodeList(text: string): Left[] {
+  const [reasons, rows] = JSON.parse(text) as [string[], Row[]]
+  return rows.map(([actor, key, reason, lost]) => {
+    const entry = key === null ? { actor, why: reasons[reason]! } : { actor, key, why: reasons[reason]! }
+    return lost ? Object.assign(entry, { lost }) : entry
+  })
+}
+type Row = [actor: ActorId, key: string | null, reason: number, lost: boolean]
+
 /** Joins the lists of all threads. A child may be in that of its own thread, and in that of its parent's. */
 export function joinLists(lists: readonly Left[][]): Left[] {
-  return [
-    ...new Map(lists.flat().map(one => [one.key === undefined ? one.actor : `${one.actor} ${one.key}`, one])).values(),
-  ]
+  const joined = new Map<string, Left>()
+  for (const one of lists.flat()) {
+    // The idle keys of a shard follow its own entry, and have its id.
+    const earlier = joined.get(one.actor)
+    joined.set(earlier === undefined || earlier.key === one.key ? one.actor : `${one.actor} ${one.key}`, one)
+  }
+  return [...joined.values()]
 }
 
 /** True if more time might have saved a state. */

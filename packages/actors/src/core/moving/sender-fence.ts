@@ -377,6 +377,7 @@ export class SenderFences {
    * Calls `then` once the messages of this recently moved actor that are held back to keep their order have been sent.
    */
   afterHeld({ address }: Cell, then: () => void): void {
+    if (this.#fences.size === 0) return then()
     const held = [...(this.#fences.get(address.id)?.senderFence.held.values() ?? [])]
     let left = held.length
     if (left === 0) return then()

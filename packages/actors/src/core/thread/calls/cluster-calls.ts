@@ -1,6 +1,6 @@
 // The control calls that follow nodes as they join, leave and fail.
 import { Drain } from '../../cluster/drain.ts'
-import { leftBehind } from '../../cluster/left-behind.ts'
+import { encodeList, leftBehind } from '../../cluster/left-behind.ts'
 import type { DrainOrder } from '../../cluster/remaining-work.ts'
 import type { NodeInfo } from '../../peers/node-settings.ts'
 import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
@@ -12,7 +12,7 @@ export const clusterCalls = {
   senior: byHub((core, [id]: [string]) => core.nodes.setOldest(id)),
   /** Moves all movable actors of the receiving thread to other nodes. */
   drain: byNode((core, [order]: [DrainOrder]) => new Drain(core, order).run()),
-  leftBehind: byNode((core, [order]: [DrainOrder]) => leftBehind(core, order.stage === 'last')),
+  leftBehind: byNode((core, [order]: [DrainOrder]) => leftBehind(core, order.stage === 'last').then(encodeList)),
   bypass: byAll([list('thread')], (core, [threads]: [ThreadNumber[]], from) =>
     core.retirements.bypass(from, numbersOf(threads)),
   ),
