@@ -28,12 +28,7 @@ export function checkCompletion(history: History): void {
     if (hasFailed(span) && !isExcused()) history.violate('work fails without a reason', span)
     if (span.endedAt === undefined && !history.isRunning(span) && !isExcused())
       history.violate('work ends with its node, unreported', span)
-    if (
-      kind === 'piped' &&
-      isDone &&
-      span.deliveries !== 1 &&
-      (span.deliveries > 1 || !(isExcused() || isBusy(history, span.state!)))
-    )
+    if (kind === 'piped' && isDone && span.deliveries !== 1 && (span.deliveries > 1 || !isExcused()))
       history.violate('a piped result does not arrive once', span)
     if (kind !== 'ask' && kind !== 'go' && kind !== 'goAll') continue
     const expected = kind === 'goAll' ? step.body!.length : 1
@@ -46,10 +41,6 @@ export function checkCompletion(history: History): void {
       history.violate('unfinished work counts as done', span)
   }
 }
-
-/** A worker may keep an actor in a turn, behind which a piped result still waits. */
-const isBusy = (history: History, state: Span): boolean =>
-  history.spans.some(span => span.kind === 'turn' && span.state === state && history.isRunning(span))
 
 /** A move, a drain, a leave or an upgrade waits for half of its deadline before it cuts a wait that takes no signal. */
 export function checkCuts(history: History): void {
@@ -95,7 +86,7 @@ export function checkStandingWork(history: History): void {
       if (!mayRepeat && runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
         history.violate('a finished job runs again', last!)
       if (mayBeCancelled(state) || !history.isRunning(state) || history.closedNodes.size > 0) continue
-      const isAlive = runs.some(run => run.deliveries > 0) || (last && history.isRunning(last))
+      const isAlive = step.do === 'once' ? runs.some(run => run.deliveries > 0) : last && history.isRunning(last)
       if (!isAlive && !(last && hasFailedInJob(last))) history.violate('a goroutine of started is lost', last ?? state)
       if (
         step.do === 'worker' &&

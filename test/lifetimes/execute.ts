@@ -13,7 +13,7 @@ import {
   checkStandingWork,
 } from './checks.ts'
 import { checkJobs, checkShields } from './explicit-checks.ts'
-import { ancestorsOf, causesOf, History, type Span } from './history.ts'
+import { causesOf, History, type Span } from './history.ts'
 import { type Environment, handlesFor, ignore, LEASE_MS, type Performer, placeOf, runStep } from './interpreter.ts'
 import type * as Code from './performer.ts'
 import type { Program, Step, StepOf } from './program.ts'
@@ -26,6 +26,8 @@ const FIRST_JOB_MS = 2_000
 const JOB_INTERVAL_MS = 400
 /** A `fault` event may come this late, and is then not about the state that has just begun. */
 const FAULT_EVENT_MS = 20
+/** Workers then pause. They could keep an actor busy or restarting for ever, and no job could be judged. */
+const BUSY_MS = 5_000
 const POLL_MS = 500
 
 const urlOf = (path: string): string => new URL(path, import.meta.url).href
@@ -98,6 +100,7 @@ class Execution {
       checkShields(history)
       checkStandingWork(history)
       for (const error of this.#restarts) checkRestart(history, error)
+      await system.sleep(POLL_MS) // the stops should meet workers at work
       // Callers stop first, since a call would wake a key again.
       for (const step of body.toReversed()) {
         if (step.do !== 'spawn') continue
@@ -158,21 +161,18 @@ class Execution {
     this.#history.run(this.#history.begin('main', step, undefined), code).catch(ignore)
   }
 
-  /** Waits until only workers run, twice in a row. Returns false if something hangs. */
+  /** Waits until only idle workers run, twice in a row. Returns false if something hangs. */
   async #settle(): Promise<boolean> {
     const history = this.#history
     const since = this.#system.now()
     const isEndless = (span: Span): boolean =>
       span.kind === 'state' ||
       history.hasLostThread(span) ||
-      // A service may restart another actor for ever, and each restart begins that actor's job again.
-      [span, ...ancestorsOf(span)].some(
-        ({ step, state }) => step.do === 'once' && state!.startedAt > since + HANG_MS / 2,
-      ) ||
-      (span.step.do === 'worker' && (span.kind === 'idle' || span.signalledAt === undefined)) ||
-      (span.startedAt > since + 5_000 && ancestorsOf(span).some(({ step }) => step.do === 'worker'))
+      (span.step.do === 'worker' && (span.kind === 'idle' || span.signalledAt === undefined))
     for (let quiet = 0; quiet < 2;) {
       await this.#system.sleep(POLL_MS)
+      const isDisturbed = history.spans.some(span => span.kind === 'main' && history.isRunning(span))
+      history.areWorkersPaused = this.#system.now() > since + (isDisturbed ? HANG_MS / 2 : BUSY_MS)
       const open = history.spans.filter(span => history.isRunning(span) && !isEndless(span))
       quiet = open.length === 0 ? quiet + 1 : 0
       if (open.length === 0 || this.#system.now() < since + HANG_MS) continue
@@ -182,6 +182,7 @@ class Execution {
           if (!span.children.some(child => open.includes(child))) history.violate('a wait hangs', span)
       return false
     }
+    history.areWorkersPaused = false
     return true
   }
 

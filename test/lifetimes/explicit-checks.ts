@@ -32,7 +32,6 @@ function checkRuns(history: History, state: Span, runs: Span[], start: Span): vo
   const complete = runs.find(hasReturned)
   const last = runs.at(-1)
   if (complete === undefined) {
-    if (last !== undefined && history.isRunning(last)) return
     const isReported = last !== undefined && history.faults.includes(String(last.error))
     if (!isReported && state.cancelledAt === undefined && !isHitByLoss(history, state))
       history.violate('a job is lost', last ?? start)

@@ -71,6 +71,7 @@ export class History {
   readonly faults: string[] = []
   /** How many queued starts are reported as dead letters. */
   deadStarts = 0
+  areWorkersPaused = false
   /** The nodes that have begun to drain, leave or close; those of them that close; and when each has ended. */
   readonly departingNodes = new Set<string>()
   readonly closedNodes = new Set<string>()

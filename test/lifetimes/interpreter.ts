@@ -256,6 +256,6 @@ export async function runWorker(env: Environment, { idle }: StepOf<'worker'>, sp
       if (idle === 'receive') history.receive((await env.handles.jobs!.receive({ signal })).value!)
       else await env.ctx.sleep!(idle, { signal })
     })
-    await runBody(env, span)
+    if (!history.areWorkersPaused) await runBody(env, span)
   }
 }

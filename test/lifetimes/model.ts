@@ -101,6 +101,7 @@ export function dependsOnLoss(history: History, span: Span): boolean {
 export function mayFail(history: History, span: Span): boolean {
   const { step, kind, children, parent } = span
   if (kind === 'throw' || children.some(hasFailed) || mayBeCancelled(span) || dependsOnLoss(history, span)) return true
+  // A wait that was given the signal ends on request. checkJobs sees to it that its job runs again.
   if (wasCut(span) && kind !== 'idle') return true
   if (span.state === undefined && isEndedByUpgrade(history, span)) return true
   if (isOfUpgradedProducer(history, span)) return true

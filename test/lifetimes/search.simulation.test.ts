@@ -6,10 +6,30 @@ import type { Step } from './program.ts'
 import { explain, rulesBrokenIn } from './search.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 300)
-/** Seeds that have shown faults, such as those in README.md. They always run. */
+/** Seeds that have shown faults. They always run. */
 const KNOWN_SEEDS = {
-  named: [95, 130, 150, 229, 232, 298, 379, 386, 391, 462, 477, 553, 624, 925, 972, 1_645, 2_214, 4_354, 4_753],
-  explicit: [48, 89, 137, 969, 4_782],
+  named: [
+    95, // a cancelled handler must stop waiting on a channel
+    229, // one caller's abort must not restart an actor whose turns share an ask
+    298, // a sleeping goroutine must not delay a leave
+    386, // the cleanup of a stopped goroutine must work
+    391, // a node that no longer uses a channel must not fail it by leaving
+    477, // a stopped goroutine must cancel the handler that it awaits
+    553, // a finished job of `started` must not run again
+    624, // a restarted actor must not fail on its own earlier lock
+    130,
+    150,
+    232,
+    379,
+    462,
+    925,
+    972,
+    1_645,
+    2_214,
+    4_354,
+    4_753,
+  ],
+  explicit: [48, 89, 137, 969, 2_989, 4_782],
 }
 
 describe.for(['named', 'explicit'] as const)('in the %s style', style => {
