@@ -25,6 +25,7 @@ import { type AdoptionAnswer, endOf, threadSupports } from './goroutine-adoption
 import type { GoroutineRunner } from './goroutine-run.ts'
 import type { GoroutineValue } from './goroutine.ts'
 import { closeMailbox, newMailbox, reasonOf, reportUnobserved } from './task.ts'
+import { failAsksDuringRestart } from './task-cycle.ts'
 import { type ContextThread, threadOf } from './thread.ts'
 
 /** How many outcomes an actor keeps, besides those of the names that its `started` hook uses. */
@@ -234,11 +235,14 @@ export class GoroutineSupervisor {
   end(): void {
     this.#cell.extra!.supervisor = undefined
     this.hold()
+    const explicitRuns = new Set<string>()
     for (const entry of this.entries.values()) {
       const { spec, run } = entry.data
+      if (run !== undefined && spec?.[4] !== undefined) explicitRuns.add(run.address.id)
       if (spec !== undefined && run === undefined && !isDeparted(this.#cell)) this.#reportUnrun(entry, spec)
       this.#settle(entry)
     }
+    failAsksDuringRestart(this.#cell, explicitRuns)
   }
   /** Dead letters of stopped actors are not printed, so work that ends with a shutdown or a restart gets a warning too. */
   #reportUnrun({ key, name, isOfStartedHook }: SupervisedEntry, [goroutine, , , , kind]: GoroutineSpec): void {

@@ -8,12 +8,14 @@
 import { Address } from '../actors/address.ts'
 import type { Asker, Chain } from '../actors/ask.ts'
 import { inMessage } from '../actors/display-names.ts'
-import { AskCycle } from '../errors.ts'
+import { ActorStopped, AskCycle } from '../errors.ts'
+import { childrenOf } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { threadOf } from './thread.ts'
 
 const MIN_BLOCKED_MS = 1_000
 const CHECK_INTERVAL_MS = 500
+const RESTART_CHECK_INTERVAL_MS = 20
 /** Ends the checks after a minute, since an endless timer would hide the deadlock of a whole simulation. */
 const MAX_CHECKS = 120
 
@@ -108,6 +110,23 @@ function reportBlockedAsks(cell: Cell, { method }: Chain, waits: Set<GoroutineWa
     stateChecks.warnOnce(cell, text)
     return false
   })
+}
+
+/** A restart waits for the actor's goroutines, and handles no message meanwhile. So their asks fail, as in a stop. */
+export function failAsksDuringRestart(cell: Cell, goroutines: ReadonlySet<string>): void {
+  if (cell.status !== 'waiting' || !childrenOf(cell).some(({ id }) => goroutines.has(id))) return
+  const actor = cell.address.id
+  cell.mailbox?.some((_, ask) => {
+    if (ask === undefined || ask instanceof Address || ask.settled) return false
+    // An ask of another actor waits for the restart, as its failure would be a fault of that actor.
+    const isOfGoroutine = ask.chain !== undefined && ask.chain.outer === undefined
+    if (isOfGoroutine && waitersOf(cell, ask).some(({ id }) => goroutines.has(id)))
+      ask.fail(
+        new ActorStopped(`${inMessage(actor)} restarts, and stops the goroutine that asks`, { actor, ran: 'no' }),
+      )
+    return false
+  })
+  cell.core.later(RESTART_CHECK_INTERVAL_MS, () => failAsksDuringRestart(cell, goroutines))
 }
 
 /** Yields the code that waits for an ask: its call chain, and the goroutines of this thread above that. */
