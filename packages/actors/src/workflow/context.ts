@@ -60,13 +60,13 @@ export interface UndoStep extends Step {
 /** The options of `ctx.step`. Its `undo` has the same attempts, back-off, deadline and limit. */
 export interface StepOptions<T> {
   /**
-   * Takes the step back if the run fails or is cancelled. `result` is undefined if no attempt has returned, so that it
+   * Undoes the step if the run fails or is cancelled. `result` is undefined if no attempt has returned, so that it
    * is unknown whether the step took effect. For a step that has thrown a refusal, see `undoRefused`.
    * @default nothing is taken back
    */
   readonly undo?: ((result: T | undefined, step: UndoStep) => unknown) | undefined
   /**
-   * With true, `undo` also runs if the step has thrown a refusal, and must ask `tookEffect` what to take back. False says
+   * With true, `undo` also runs if the step has thrown a refusal, and must ask `tookEffect` what to undo. False says
    * that such a step leaves nothing behind.
    * @default it is not undone, and the run is reported if one of the step's calls has changed an actor
    */
