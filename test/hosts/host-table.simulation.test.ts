@@ -28,7 +28,9 @@ async function observe(sim: Simulation, host: string, part: Part, idle: number):
   // Under `idle` the count may have begun again at 0.
   const hasFinished = (await begun.hasFinished()) || (host === 'sharded' && hasEnded && (await ref.ask.finished()) > 0)
   if (!hasFinished) return hasEnded ? 'ends' : 'lost'
-  return idle < Infinity && !hasEnded ? 'stays awake' : 'works'
+  if (idle === Infinity || hasEnded) return 'works'
+  // A replicated key runs no `stopping` hook, so `hasEnded` cannot show that it has stayed awake.
+  return host === 'sharded replicated' ? 'goes on' : 'stays awake'
 }
 
 async function column(host: string, parts: readonly Part[], idle: number): Promise<Record<string, string>> {

@@ -64,7 +64,7 @@ const ROWS_OF_LINE: Record<string, RowName[]> = {
     'piped work with ctx.signal',
     'piped work that uses ctx',
   ],
-  goroutine: ['goroutine', 'goroutine, result piped', 'streamed reply'],
+  'unnamed goroutine': ['goroutine', 'goroutine, result piped', 'streamed reply'],
 }
 const ORDERS: Record<string, (deadline: number) => Disturbance> = {
   move: deadline => ({ act: ({ subject }) => subject.with({ deadline }).move(thread(2)) }),
