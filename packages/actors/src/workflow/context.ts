@@ -62,7 +62,7 @@ export interface StepOptions<T> {
   /**
    * Undoes the step if the run fails or is cancelled. `result` is undefined if no attempt has returned, so that it
    * is unknown whether the step took effect. For a step that has thrown a refusal, see `undoRefused`.
-   * @default nothing is taken back
+   * @default nothing is undone
    */
   readonly undo?: ((result: T | undefined, step: UndoStep) => unknown) | undefined
   /**
@@ -106,7 +106,7 @@ export interface StartOptions {
 
 /** The options of `ctx.child`. */
 export interface ChildOptions<T> extends StartOptions {
-  /** Takes back a child that is done, if this run fails or is cancelled. @default nothing is taken back */
+  /** Undoes a child that is done, if this run fails or is cancelled. @default nothing is undone */
   readonly undo?: ((result: T, step: UndoStep) => unknown) | undefined
 }
 
