@@ -27,6 +27,7 @@ import { savina } from './subjects/savina.ts'
 import { scale } from './subjects/scale.ts'
 import { spawn } from './subjects/spawn.ts'
 import { start } from './subjects/start.ts'
+import { stateful } from './subjects/stateful.ts'
 import { median, quantile, ratio, spread } from './harness/statistics.ts'
 import { coldKey } from './harness/steady.ts'
 import { amount, table } from './harness/table.ts'
@@ -40,6 +41,7 @@ const run = promisify(execFile)
 describe.concurrent('each subject, with tiny counts', () => {
   test.for([
     programs,
+    stateful,
     threads,
     calls,
     local,
@@ -84,6 +86,7 @@ describe.concurrent('each subject, with tiny counts', () => {
 test('no two figures of a subject have one name, as they would stand in one block of the table', () => {
   for (const { name, works } of [
     programs,
+    stateful,
     threads,
     calls,
     local,

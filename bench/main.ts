@@ -27,12 +27,14 @@ import { savina } from './subjects/savina.ts'
 import { scale } from './subjects/scale.ts'
 import { spawn } from './subjects/spawn.ts'
 import { start } from './subjects/start.ts'
+import { stateful } from './subjects/stateful.ts'
 import { table } from './harness/table.ts'
 import { threads } from './subjects/threads.ts'
 import { workflows } from './subjects/workflows.ts'
 
 const subjects: Readonly<Record<string, Subject>> = {
   programs,
+  stateful,
   threads,
   calls,
   local,

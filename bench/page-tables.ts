@@ -1,6 +1,6 @@
 // Which works of `pnpm bench` each table of docs/reference/benchmarks.md shows, and the ratios at its top.
 //
-// A contender takes some three seconds for a work in each round. Keep the whole page within 40 minutes.
+// A contender takes some three seconds for a work in each round. Keep the whole page within an hour.
 import type { Subject, Work } from './harness/runner.ts'
 import { balance } from './subjects/balance.ts'
 import { calls } from './subjects/calls.ts'
@@ -17,6 +17,7 @@ import { programs } from './subjects/programs.ts'
 import { ring } from './subjects/ring.ts'
 import { savina } from './subjects/savina.ts'
 import { start } from './subjects/start.ts'
+import { stateful } from './subjects/stateful.ts'
 import { threads } from './subjects/threads.ts'
 import { workflows } from './subjects/workflows.ts'
 
@@ -39,6 +40,24 @@ export const TABLES: Readonly<Record<string, Table>> = {
     works: programs.means![0]!.of,
     columns: { troupe, piscina: 'Piscina', 'one thread': 'one thread' },
   },
+  pipeline: {
+    subject: stateful,
+    works: ['stateful-pipeline'],
+    columns: {
+      troupe,
+      'troupe, threads: 2': '`threads: 2`',
+      'troupe, batches': '`threads: 2`, batches',
+      'one thread': 'one thread',
+      postMessage: '`postMessage`, batches',
+    },
+  },
+  chat: {
+    subject: stateful,
+    works: ['stateful-chat'],
+    columns: { troupe, 'troupe, HTTP calls': "`calls: 'http'`", 'Socket.IO': 'Socket.IO' },
+  },
+  accounts: { subject: stateful, works: ['stateful-accounts'], columns: { troupe, Redlock: 'Redlock' } },
+  twins: { subject: stateful, works: ['stateful-twins', 'stateful-idle'], columns: { troupe, Moleculer: 'Moleculer' } },
   local: { subject: local, works: ['tell-object'], columns: { troupe, nact: 'nact' } },
   threads: {
     subject: threads,
@@ -146,6 +165,28 @@ export const HEADLINES: readonly Headline[] = [
     peer: 'piscina',
     isInReadme: true,
   },
+  {
+    label: 'a pipeline of goroutines over 400,000 records',
+    table: 'pipeline',
+    row: '400,000 records',
+    peer: 'one thread',
+    isInReadme: true,
+  },
+  {
+    label: 'a chat of 2,000 WebSocket clients, server CPU time',
+    table: 'chat',
+    row: 'chat, first 5 s, processor time per delivery',
+    peer: 'Socket.IO',
+    isInReadme: true,
+  },
+  {
+    label: '45,000 locks from three processes',
+    table: 'accounts',
+    row: '45,000 locks on 10,000 names',
+    peer: 'Redlock',
+    isInReadme: true,
+  },
+  { label: 'first call to 100,000 sharded keys', table: 'twins', row: 'first call to 100,000 keys', peer: 'Moleculer' },
   {
     label: 'tells across threads',
     table: 'threads',

@@ -137,7 +137,9 @@ const programContenders: typeof contenders = {
   'one thread': async () => (await import('../workloads/programs.ts')).programTrials('single'),
 }
 
-function contendersOf(work: string): typeof contenders {
+function contendersOf(work: string, name: string): typeof contenders {
+  if (work.startsWith('stateful-'))
+    return { [name]: async () => (await import('../workloads/stateful.ts')).statefulTrials(name) }
   if (work.startsWith('programs-')) return programContenders
   if (work.startsWith('savina-')) return savinaContenders
   if (work.startsWith('jobs-')) return jobContenders
@@ -152,7 +154,7 @@ function contendersOf(work: string): typeof contenders {
 enableCompileCache()
 
 const [work = '', name = '', plan] = process.argv.slice(2)
-const trial = (await contendersOf(work)[name]?.(work))?.[work]
+const trial = (await contendersOf(work, name)[name]?.(work))?.[work]
 if (!trial) throw new Error(`${name} has no trial ${work}`)
 const figures = await trial(plan === undefined ? FULL : (JSON.parse(plan) as Plan))
 if (process.send) process.send(figures, () => process.exit(0))

@@ -83,10 +83,10 @@ export async function listening(port: number): Promise<void> {
   }
 }
 
-/** Redis that syncs each write (`appendfsync always`); gives its port. */
-export async function redis(): Promise<number> {
+/** Redis that syncs each write (`appendfsync always`), unless `overrides` says otherwise; gives its port. */
+export async function redis(overrides?: Readonly<Record<string, string>>): Promise<number> {
   const port = await freePort()
-  const settings = { port, bind: '127.0.0.1', appendonly: 'yes', appendfsync: 'always', save: '' }
+  const settings = { port, bind: '127.0.0.1', appendonly: 'yes', appendfsync: 'always', save: '', ...overrides }
   serve('redis-server', folder => [...Object.entries({ ...settings, dir: folder }).flatMap(([key, value]) => [`--${key}`, String(value)])]) // prettier-ignore
   await listening(port)
   return port

@@ -35,7 +35,7 @@ export function finish(result: string | number): void {
   })
 }
 
-function peakKibibytes(): number {
+export function peakKibibytes(): number {
   if (process.platform !== 'linux') return process.resourceUsage().maxRSS
   // On Linux, maxRSS starts at the size of the parent process.
   return Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))![1])
