@@ -13,6 +13,7 @@ import { Expired, InvalidCall, messageOf } from '../../core/errors.ts'
 import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
 import type { Following, FeedUpdate } from '../../core/feeds/following.ts'
 import { type ResumePoint, MAX_RETAINED_EVENTS, type FeedEvent } from '../../core/feeds/history.ts'
+import type { FeedMessage } from './event-sink.ts'
 import { LiveAnswers, REFRESH_DEADLINE_MS, type SendMessage } from './live-answers.ts'
 import { Pages } from './pages.ts'
 import { jsonOf } from '../values.ts'
@@ -53,7 +54,7 @@ export class FollowedActor {
    */
   readonly #holders = new Set<SendMessage>()
   readonly #listeners = new Set<Listener>()
-  readonly #texts = new WeakMap<FeedEvent, string | undefined>()
+  readonly #messages = new WeakMap<FeedEvent, FeedMessage>()
   readonly #ready = Promise.withResolvers<void>()
   readonly #rereads = setInterval(() => this.live.changed(), REREAD_INTERVAL_MS).unref()
   #catchUp: Promise<unknown> = Promise.resolve()
@@ -160,29 +161,29 @@ export class FollowedActor {
    */
   #deliver(listener: Listener, events: readonly FeedEvent[]): void {
     const history = this.#following.history!
-    for (const [at, event] of events.entries()) {
+    let number = history.last - events.length
+    for (const event of events) {
+      number++
       listener.skipped++
       if (event[0] !== listener.name) continue
-      const id = history.idOf(history.last - events.length + at + 1)
-      const data = this.#textOf(event)
       listener.skipped = 0
-      listener.send(data === undefined ? { event: 'missed', id, data: 'true' } : { id, data })
+      listener.send(this.#messages.get(event) ?? this.#encode(event, history.idOf(number)))
     }
     if (listener.skipped < MAX_SKIPPED_EVENTS) return
     listener.skipped = 0
     listener.send({ id: history.id })
   }
-  /** Returns the JSON of an event, or undefined if it cannot be encoded. The reason is logged once. */
-  #textOf(event: FeedEvent): string | undefined {
-    if (this.#texts.has(event)) return this.#texts.get(event)
-    let text: string | undefined
+  /** Makes the message that all listeners get for an event: `missed`, if it cannot be encoded. The reason is logged. */
+  #encode(event: FeedEvent, id: string): FeedMessage {
+    let message: FeedMessage
     try {
-      text = jsonOf(event[1], 'event')
+      message = { id, data: jsonOf(event[1], 'event') }
     } catch (error) {
       this.#problem(new InvalidCall(`${this.#id}: pages have missed an event '${event[0]}': ${messageOf(error)}`))
+      message = { event: 'missed', id, data: 'true' }
     }
-    this.#texts.set(event, text)
-    return text
+    this.#messages.set(event, message)
+    return message
   }
 
   #receive({ events, missed, changed, out, testedUpTo, mayLackDismissal }: FeedUpdate): void {

@@ -7,6 +7,7 @@
 // - The queue for a client that does not read has the same bound as that of an event stream.
 // - A call does not run once its reply cannot be sent. So after an orderly close, no unanswered call has run.
 // - A connection has the cookies of its upgrade. Once they stand for another caller, or none, the client must reconnect.
+import type { Writable } from 'node:stream'
 import type { RawData, WebSocket } from 'ws'
 import { ALL_ANSWERED } from '../../client/socket-calls.ts'
 import type { IdentifiedCaller } from '../access/admission.ts'
@@ -17,6 +18,7 @@ import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { ReplyStream } from '../calls/streamed-reply.ts'
 import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
 import { SocketRequest } from './socket-request.ts'
+import { TextFrames } from './text-frames.ts'
 
 /** The WebSocket close code for a server that is going away. */
 const CLOSE_GOING_AWAY = 1001
@@ -29,6 +31,7 @@ const MAX_OPEN = 1_000
 export class Sockets {
   readonly #deps: FeedDeps
   readonly #routes: FeedRoutes
+  readonly #frames = new TextFrames()
   /** For each connection with cookies: the token that its latest feed had, and the caller that `identify` found. */
   readonly #callers = new WeakMap<EventSink, readonly [authorization: string | undefined, tag: string | undefined]>()
 
@@ -37,8 +40,8 @@ export class Sockets {
     this.#routes = routes
   }
 
-  /** Serves one WebSocket. `incoming` is the upgrade request, whose host and origin have been checked. */
-  serve(socket: WebSocket, incoming: Incoming): void {
+  /** Serves one WebSocket on `stream`. `incoming` is the upgrade request, whose host and origin have been checked. */
+  serve(socket: WebSocket, stream: Writable, incoming: Incoming): void {
     const sink = new EventSink('{}')
     const open = new Map<number, SocketRequest>()
     let isAlive = true
@@ -48,11 +51,7 @@ export class Sockets {
       socket.ping()
     }, PING_INTERVAL_MS).unref()
     sink.onCut = () => socket.terminate()
-    sink.tryWrite = text => {
-      const isFree = socket.readyState === socket.OPEN && socket.bufferedAmount === 0
-      if (isFree) socket.send(text)
-      return isFree
-    }
+    sink.tryWrite = text => this.#frames.trySend(socket, stream, text)
     this.#deps.feeds.addSink(sink)
     socket.on('pong', () => (isAlive = true))
     socket.on('error', () => socket.terminate())

@@ -60,7 +60,7 @@ export class SocketUpgrades {
     if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
     if (this.#server === undefined) return refuseUpgrade(socket, 501)
     socket.on('error', () => socket.destroy())
-    this.#server.handleUpgrade(request, socket, head, link => sockets.serve(link, incoming))
+    this.#server.handleUpgrade(request, socket, head, link => sockets.serve(link, socket, incoming))
   }
 
   /** Returns the path relative to the base, or undefined if the request is outside the base. */
