@@ -3,7 +3,7 @@
 // Invariants:
 // - Objects are created only on demand. The gateway builds a Request only for `identify`, and without a body.
 // - Only the gateway reads the body, chunk by chunk, so its limit holds whatever length the request declares.
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
 import { consumedError, readBody, parsedBodyOf, tooLarge, readNodeBody } from './calls/body.ts'
@@ -109,36 +109,44 @@ export class NodeIncoming implements Incoming {
     const scheme = 'encrypted' in this.#request.socket ? 'https' : 'http'
     const host = this.header('host') ?? DEFAULT_HOST
     if (NOT_IN_HOST.test(host)) throw new Denied(400, 'bad-request', 'the Host header is not valid')
-    const headers: RequestHead['headers'] = []
-    for (const [name, value = []] of Object.entries(this.#request.headers)) {
-      if (name.startsWith(':')) continue
-      for (const item of Array.isArray(value) ? value : [value]) headers.push([name, item])
-    }
-    return { origin: `${scheme}://${host}`, headers }
+    return { origin: `${scheme}://${host}`, headers: this.#request.headers }
   }
   #buildRequest(more: RequestInit): Request {
     const { origin, headers } = this.head()
-    return requestOf(origin + this.target, { method: this.method, headers, signal: this.signal(), ...more })
+    return requestOf(origin + this.target, { method: this.method, signal: this.signal(), ...more }, headers)
   }
 }
 
 /** The parts of a request that the requests within it inherit. */
 interface RequestHead {
   readonly origin: string
-  readonly headers: [name: string, value: string][]
+  readonly headers: IncomingHttpHeaders
 }
 function headOf(incoming: Incoming): RequestHead {
   if (incoming instanceof NodeIncoming) return incoming.head() // saves building a Request
   const { url, headers } = incoming.request()
-  return { origin: new URL(url).origin, headers: [...headers] }
+  return { origin: new URL(url).origin, headers: Object.fromEntries(headers) }
 }
 
-/** Creates a Request. Throws Denied if the URL, the method or a header is invalid. */
-export function requestOf(url: string, init: RequestInit): Request {
+/**
+ * Creates a Request. Later `headerSets` override earlier ones, and all take half the time of `init.headers`. Throws
+ * Denied if the URL, the method or a header is invalid.
+ */
+export function requestOf(url: string, init: RequestInit, ...headerSets: IncomingHttpHeaders[]): Request {
   try {
-    return new Request(url, init)
+    const request = new Request(url, init)
+    for (const headers of headerSets) setHeaders(request.headers, headers)
+    return request
   } catch {
     throw new Denied(400, 'bad-request', 'the host, the method or a header of this request is not valid')
+  }
+}
+function setHeaders(to: Headers, from: IncomingHttpHeaders): void {
+  for (const name of Object.keys(from)) {
+    const value = from[name]
+    if (value === undefined || name.startsWith(':')) continue // a Request refuses the pseudo-headers of HTTP/2
+    if (Array.isArray(value)) for (const item of value) to.append(name, item)
+    else to.set(name, value)
   }
 }
 
@@ -261,8 +269,7 @@ export class InnerIncoming implements Incoming {
   }
   request(): Request {
     const { origin, headers } = headOf(this.#outer)
-    const all = [...headers.filter(([name]) => !Object.hasOwn(this.#headers, name)), ...Object.entries(this.#headers)]
-    return requestOf(origin + this.target, { method: this.method, headers: all })
+    return requestOf(origin + this.target, { method: this.method }, headers, this.#headers)
   }
 }
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
