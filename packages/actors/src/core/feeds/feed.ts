@@ -456,8 +456,9 @@ export class Feed implements ActorFeed {
     const hasEvents = this.#lastPublished !== this.history.last
     this.#lastPublished = this.history.last
     if (hasChanged && !hasEvents) for (const follower of this.#armed) this.#due.add(follower)
+    if (this.#due.size === 0) return hasEvents ? this.#followers.values() : []
     const due = [...this.#due].filter(follower => this.#followers.get(keyOf(follower.ref, follower.token)) === follower)
-    if (this.#due.size > 0) this.#due.clear()
+    this.#due.clear()
     return hasEvents ? this.#followers.values() : due.sort((a, b) => a.position - b.position)
   }
   end(): void {

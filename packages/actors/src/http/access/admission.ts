@@ -138,24 +138,21 @@ export class Admission {
    */
   async admit(incoming: Incoming, caller: IdentifiedCaller): Promise<AuthorizedRequest> {
     try {
-      return await this.#admit(incoming, caller)
+      if (this.isClosing) throw closingDown()
+      const [path, query] = this.pathOf(incoming)
+      const who = caller.identity
+      const { name, door, key, handler, event, ref } = resolveRoute(this.#doors, path, who)
+      const limitKey = caller.json ?? this.#networkOf(incoming)
+      this.#limiter.countCall(limitKey, key)
+      if (key !== undefined && ref instanceof RoutedRef && !this.#quota.knows(ref)) {
+        if (limitKey === undefined && incoming.isLocal !== true) this.#limiter.newKeyOfUnknownCaller(key)
+        await this.#quota.admit(ref)
+      }
+      const parsed = query === undefined ? undefined : new URLSearchParams(query)
+      return { name, door, key, handler, event, ref, who, limitKey, identifiedAt: caller.identifiedAt, query: parsed }
     } catch (error) {
       throw notRun(error)
     }
-  }
-  async #admit(incoming: Incoming, caller: IdentifiedCaller): Promise<AuthorizedRequest> {
-    if (this.isClosing) throw closingDown()
-    const [path, query] = this.pathOf(incoming)
-    const who = caller.identity
-    const { name, door, key, handler, event, ref } = resolveRoute(this.#doors, path, who)
-    const limitKey = caller.json ?? this.#networkOf(incoming)
-    this.#limiter.countCall(limitKey, key)
-    if (key !== undefined && ref instanceof RoutedRef && !this.#quota.knows(ref)) {
-      if (limitKey === undefined && incoming.isLocal !== true) this.#limiter.newKeyOfUnknownCaller(key)
-      await this.#quota.admit(ref)
-    }
-    const parsed = query === undefined ? undefined : new URLSearchParams(query)
-    return { name, door, key, handler, event, ref, who, limitKey, identifiedAt: caller.identifiedAt, query: parsed }
   }
 
   addressOf(incoming: Incoming): string | undefined {

@@ -11,7 +11,6 @@ import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Expired, TroupeError } from '../../core/errors.ts'
-import { withTimeout } from '../../core/timeout.ts'
 import { hasActor, hasCensus } from '../../hosting/keys/census.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { discardReply } from './streamed-reply.ts'
@@ -62,12 +61,19 @@ export async function deliver(
   if (tell.upload === undefined && isCertainToAccept(core, ref))
     return (ref.with({ caller: who }).tell as Methods<void>)[name]!(...args)
   const to = ref.with({ deadline: MAILBOX_TIMEOUT_MS, caller: who })
-  const handled = (to.ask as Methods<Promise<unknown>>)[name]!(...args).then(discardReply, rethrowUnlessRan)
-  if (ref instanceof RoutedRef || ref.address.cell === undefined) {
-    const isHandled = handled.then(() => true)
-    if (await withTimeout(core, PROBE_DELAY_MS, isHandled)) return
+  const reply = (to.ask as Methods<Promise<unknown>>)[name]!(...args)
+  let cancelProbe: (() => void) | undefined
+  try {
+    await new Promise((resolve, reject) => {
+      const probe = (): void =>
+        void Promise.all([confirmArrival(core, ref, timeoutMs), tell.upload]).then(resolve, reject)
+      reply.then(discardReply, rethrowUnlessRan).then(resolve, reject)
+      if (ref instanceof RoutedRef || ref.address.cell === undefined) cancelProbe = core.later(PROBE_DELAY_MS, probe)
+      else probe()
+    })
+  } finally {
+    cancelProbe?.()
   }
-  await Promise.race([handled, Promise.all([confirmArrival(core, ref, timeoutMs), tell.upload])])
 }
 
 /** Asks the actor whether it knows the call by its other key. An idempotent handler would run for that question, and may run twice. */
