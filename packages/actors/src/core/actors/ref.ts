@@ -255,8 +255,8 @@ export class ActorRef {
     return (
       known ??
       core.upgrades.methodNamed(name) ??
-      core.behaviors.methodOf(protocol.name, name) ??
-      core.feeds.methodNamed(name)
+      core.feeds.methodNamed(name) ??
+      core.behaviors.methodOf(protocol.name, name) // last, because it searches all behaviors
     )
   }
 
