@@ -11,12 +11,13 @@ interface Broker {
 }
 const { ServiceBroker } = requirePeer('moleculer') as { ServiceBroker: new (options: object) => Broker }
 
+const registry = { preferLocal: false, strategy: 'Shard', strategyOptions: { shardKey: 'device' } }
 const broker = new ServiceBroker({
   nodeID: NODES[settings.index]!,
   logLevel: 'error',
   requestTimeout: 5000,
   transporter: { type: 'NATS', options: { url: `nats://127.0.0.1:${settings.port}` } },
-  registry: { preferLocal: false, strategy: 'Shard', strategyOptions: { shardKey: 'device' } },
+  registry,
 })
 const twins = new Map<string, Twin>()
 broker.createService({
