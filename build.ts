@@ -181,10 +181,10 @@ function isOnRealTime(id: string): boolean {
 const realTime: Plugin = {
   name: 'real-time',
   resolveId: {
-    filter: { id: /^node:timers/ },
+    filter: { id: /^node:(timers|perf_hooks)/ },
     handler(id, importer) {
       if (!isOnRealTime(importer!)) return undefined
-      return id === 'node:timers' ? REAL_TIME : join(TIME, 'promises.ts')
+      return id === 'node:timers/promises' ? join(TIME, 'promises.ts') : REAL_TIME
     },
   },
   transform: {
@@ -233,6 +233,8 @@ async function build(folder: string): Promise<void> {
     made.push(await (await bundle([command])).write({ ...output, dir, codeSplitting: false }))
   if (entries.some(([name]) => name === 'client')) made.push(await page(folder, dir))
   finish(dir, made)
+  for (const preload of globSync('src/**/*-preload.cjs', { cwd: folder }))
+    writeFileSync(join(dir, basename(preload)), readFileSync(join(folder, preload)))
   if (entries.some(([name]) => name === 'dashboard')) dashboardPage(folder, dir)
   if ('troupe' in bin) template(join(folder, 'template'), dir)
   besideTheOthers(dir, join(flags.into ?? join(root, 'dist'), basename(folder)))
