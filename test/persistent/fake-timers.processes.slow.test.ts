@@ -41,3 +41,12 @@ test.for([0, 1])('mock.timers stops nothing with %i threads if it is enabled bef
     console.log('closed')`
   expect((await node('--input-type=module', '--eval', program)).stdout).toBe('closed\n')
 })
+
+test("a system works and closes while performance.now is frozen, as by Sinon's fake timers", async () => {
+  const program = `
+    performance.now = () => 0
+    const { useSystem } = await import('./fake-time.js')
+    await useSystem({ threads: 1, advance() {} })
+    console.log('closed')`
+  expect((await node('--input-type=module', '--eval', program)).stdout).toBe('closed\n')
+})

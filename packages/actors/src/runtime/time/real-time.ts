@@ -1,13 +1,19 @@
 // Node's own timers and clocks, which keep running while a test has installed fake ones.
 //
-// Fake timers replace the globals, and also the exports of `node:timers`. So the build binds Troupe's uses of both to
-// this module (`realTime` in build.ts), and the package's entry loads it.
+// Fake timers replace the globals, and also the exports of `node:timers` and `node:perf_hooks`. So the build binds
+// Troupe's uses of all of them to this module (`realTime` in build.ts), and the package's entry loads it.
 //
 // Invariant: a fake that is already installed when this module loads is never kept, as it dies with its test.
+import { performance as nodePerformance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import { rebuildTimers } from './rebuilt-timers.ts'
 
-export { performance } from 'node:perf_hooks'
+// Sinon and test spies put their `now` on the object itself.
+const { now = nodePerformance.now } = Object.getPrototypeOf(nodePerformance) as { now?: () => number }
+export const performance: Pick<typeof nodePerformance, 'now' | 'eventLoopUtilization'> = {
+  now: now.bind(nodePerformance),
+  eventLoopUtilization: nodePerformance.eventLoopUtilization?.bind(nodePerformance),
+}
 
 type Replaceable = ((...args: unknown[]) => unknown) & { clock?: Record<string, unknown> }
 
