@@ -20,6 +20,8 @@ export type JsonText = string
  * actor again for the same message.
  */
 export const WAKE_AGAIN_MS = 5_000
+/** A wake-up that is further ahead than this, and not at its message's own time, was set by a fast clock. */
+export const MAX_WAKE_LEAD_MS: number = 2 * WAKE_AGAIN_MS
 /**
  * How long the poll for due messages (`sweep`) ignores a newly stored tell or event, because its sender is expected to
  * wake the receiving actor sooner.
@@ -151,7 +153,7 @@ export interface SetReminder {
   readonly due: number
   /**
    * The time from which `sweep` returns the key, so that its actor is activated: `due` by default, and no later. With
-   * `due: NEVER`, the actor is only woken, and gets no message.
+   * `due: NEVER`, the actor is only woken, and gets no message. A time before `due` must be within WAKE_AGAIN_MS from now.
    */
   readonly wake?: number | undefined
   /** The reminder's recurrence rule. The store does not interpret it, and only compares it for `keepTime`. */

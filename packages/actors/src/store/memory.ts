@@ -23,6 +23,7 @@ import {
   type StateStore,
   type StoredState,
   type StoreInfo,
+  MAX_WAKE_LEAD_MS,
   WAKE_AGAIN_MS,
   WRITER_RETENTION_MS,
 } from './contract.ts'
@@ -70,7 +71,10 @@ export class MemoryStore implements StateStore {
     const byGroup = groups.map(group => {
       const due = this.#keysOf(group)
         .flatMap(records => Array.from(records.messages.values(), message => ({ records, message })))
-        .filter(({ message }) => message.wake <= now)
+        .filter(
+          ({ message: { wake, ready } }) =>
+            wake <= now || (wake > now + MAX_WAKE_LEAD_MS && (ready <= now || wake < ready)),
+        )
         .toSorted((a, b) => a.message.wake - b.message.wake)
         .slice(0, limit)
       for (const { records, message } of due)

@@ -433,6 +433,23 @@ export function storeContract(storeOf: () => StateStore): void {
       expect(await swept(T0 + 9 * WAKE_AGAIN_MS)).toEqual(['b'])
     })
 
+    test('sweep returns keys at their time although a fast clock has swept them before', async () => {
+      await writer.commit(a, 0, { messages: [remind('release', T0 + 25_000)] })
+      await writer.commit(b, 0, { messages: [remind('run', NEVER, { wake: T0 })] })
+      expect(await swept(T0 + 600_000)).toEqual(['a', 'b'])
+      expect(await swept(T0 + 24_999)).toEqual(['b'])
+      expect(await swept(T0 + 25_000)).toEqual(['a'])
+    })
+
+    test('sweep finds a postponed reminder behind a page of others', async () => {
+      await writer.commit(a, 0, { messages: [remind('release', T0)] })
+      await swept(T0 + 600_000)
+      await writer.commit(b, 0, { messages: range(1_100).map(n => remind(`later ${n}`, T0 + 300_000 + n)) })
+      const found = new Set<string>()
+      for (const round of range(4)) for (const key of await swept(T0 + round * WAKE_AGAIN_MS)) found.add(key)
+      expect([...found]).toEqual(['a'])
+    })
+
     test('a reminder can wake its key without being due', async () => {
       await writer.commit(a, 0, { messages: [remind('run', NEVER, { wake: T0 })] })
       expect([await swept(T0), await writer.inbox(a)]).toEqual([['a'], []])

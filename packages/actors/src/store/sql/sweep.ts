@@ -9,6 +9,8 @@ import { createHash } from 'node:crypto'
 import { type ActorKey, type Page, WAKE_AGAIN_MS, WAKE_GRACE_MS } from '../contract.ts'
 import { idOf } from '../names.ts'
 import { rowLimit } from './queries.ts'
+import type { WakeChange, WakeEntry, WakeIndex, WakeRange } from './wake-index.ts'
+import { WakeRepair } from './wake-repair.ts'
 
 /** The earliest time of a `Date`. A `wake` below it marks a parked message. */
 export const EARLIEST_TIME = -8_640_000_000_000_000
@@ -21,26 +23,6 @@ const MAX_WRITTEN_MESSAGES = 2_048
 /** A full pass visits all that an open snapshot keeps of deleted messages. A slow one gets this share of the time. */
 const FULL_PASS_SHARE = 1 / 20
 const MAX_FULL_PASS_INTERVAL_MS = 60_000
-
-/** A message in the index of `wake`. `address` is where the database has its row, which another may take later. */
-export type WakeEntry = readonly [address: string | number, key: string, wake: number]
-export type WakeChange = readonly [...WakeEntry, group: string, newWake: number]
-
-export interface WakeRange {
-  readonly group: string
-  /** The lowest `wake` to read. */
-  readonly from: number
-  readonly limit: number
-  /** If true, the range has one parked message of each key. Otherwise it has the messages that are due. */
-  readonly isParked: boolean
-}
-
-export interface WakeIndex {
-  /** Returns the entries of each range, ordered by `wake`. */
-  read(ranges: readonly WakeRange[], now: number): Promise<WakeEntry[][]>
-  /** Changes the messages that are still as they were read, and not locked. Returns their keys. */
-  change(changes: readonly WakeChange[]): Promise<ActorKey[]>
-}
 
 /** The due messages of one key that are read, and not taken yet. */
 interface DueKey {
@@ -129,12 +111,14 @@ class GroupCursor {
 }
 
 export class Sweep {
+  readonly repair: WakeRepair
   readonly #index: WakeIndex
   readonly #cursors = new Map<string, GroupCursor>()
   #running: Promise<unknown> = Promise.resolve()
 
   constructor(index: WakeIndex) {
     this.#index = index
+    this.repair = new WakeRepair(index)
   }
 
   /** As `StateStore.sweep`. The threads of a node share the cursors, so their calls take turns. */
@@ -146,6 +130,7 @@ export class Sweep {
 
   async #sweep(groups: readonly string[], now: number, limit: number): Promise<Page<ActorKey>> {
     for (const group of groups) if (!this.#cursors.has(group)) this.#cursors.set(group, new GroupCursor(group))
+    await this.repair.step(groups, now)
     const cursors = groups.map(group => this.#cursors.get(group)!)
     const ranges = cursors.flatMap(cursor => cursor.nextRanges(now, limit))
     const parked = ranges.length === 0 ? [] : await this.#read(ranges, now)

@@ -88,7 +88,17 @@ export class PostgresStore extends SqlQueries implements StateStore {
           now,
           EARLIEST_TIME,
         ]),
-      change: changes => pools.actor.result(`call ${s}.change_wakes($1)`, [JSON.stringify(changes)]),
+      readAhead: (starts, limit) =>
+        pools.actor.result(
+          `select json_agg(to_json(array(select json_build_array(ctid, key, wake, ready) from ${s}.message
+            where grp = start->>'group' and wake >= (start->>'from')::bigint order by wake limit $2)) order by place) as result
+          from jsonb_array_elements($1) with ordinality as given(start, place)`,
+          [JSON.stringify(starts), limit],
+        ),
+      change: changes =>
+        pools.actor.result(session.isFormat1 ? changeWakesOfFormat1(s) : `call ${s}.change_wakes($1)`, [
+          JSON.stringify(changes),
+        ]),
     })
   }
 
@@ -103,6 +113,7 @@ export class PostgresStore extends SqlQueries implements StateStore {
 
   async sweep(groups: readonly string[], now: number, limit: number): Promise<Page<ActorKey>> {
     if (!this.#session.isFormat1) return await this.#sweep.next(groups, now, limit)
+    await this.#sweep.repair.step(groups, Math.floor(now))
     const values = [JSON.stringify(groups), Math.floor(now), Math.floor(now) + WAKE_AGAIN_MS, rowLimit(limit)]
     const taken = await this.#pools.actor.result<string[][]>(`call ${this.#schema}.sweep($1, $2, $3, $4)`, values)
     const byGroup = taken.map((keys, at) => keys.map(key => ({ group: groups[at]!, key })))
@@ -166,3 +177,11 @@ export async function readPage<T>(
   for (const row of rows) delete row['page_bytes']
   return { items: rows as T[], more }
 }
+
+/** Format 1 lacks the procedure `change_wakes`. */
+const changeWakesOfFormat1 = (s: string): string => `with taken as (
+    select m.ctid as address, (change->>4)::bigint as new_wake from jsonb_array_elements($1) as change join ${s}.message m
+      on m.ctid = (change->>0)::tid and key = change->>1 and wake = (change->>2)::bigint and grp = change->>3
+      for update of m skip locked),
+  changed as (update ${s}.message set wake = new_wake from taken where ctid = address returning grp as "group", key)
+  select coalesce(json_agg(changed), '[]') as result from changed`

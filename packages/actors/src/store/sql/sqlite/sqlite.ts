@@ -49,6 +49,8 @@ export class SqliteStore extends SqlQueries implements StateStore {
     this.#tables = new SqliteTables(file)
     this.#sweep = new Sweep({
       read: (ranges, now) => file.transaction('read', () => ranges.map(range => this.#tables.readWakes(range, now))),
+      readAhead: (starts, limit) =>
+        file.transaction('read', () => starts.map(({ group, from }) => this.#tables.readAhead(group, from, limit))),
       change: changes => file.transaction('write', () => this.#tables.changeWakes(changes)),
     })
     this.info = { id: file.id, kind: 'sqlite', location: file.path, lanes: 1 }

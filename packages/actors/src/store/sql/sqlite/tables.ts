@@ -25,7 +25,8 @@ import {
 import { messageName, storedError } from '../../names.ts'
 import type { SqliteFile } from './file.ts'
 import { indexCommit } from './indexes.ts'
-import { EARLIEST_TIME, type WakeChange, type WakeEntry, type WakeRange } from '../sweep.ts'
+import { EARLIEST_TIME } from '../sweep.ts'
+import type { FutureEntry, WakeChange, WakeEntry, WakeRange } from '../wake-index.ts'
 
 const KEY = 'grp = ? and key = ?'
 const OWNED = `${KEY} and epoch = ?`
@@ -160,6 +161,13 @@ export class SqliteTables implements Tables {
       next = entry[2] + 1
     }
     return entries
+  }
+
+  readAhead(group: string, from: number, limit: number): FutureEntry[] {
+    type Found = { rowid: number; key: string; wake: number; ready: number }
+    const select = 'select rowid, key, wake, ready from message where grp = ? and wake >= ? order by wake limit ?'
+    const rows = this.#file.each<Found>(select, group, from, limit)
+    return Array.from(rows, ({ rowid, key, wake, ready }) => [rowid, key, wake, ready])
   }
 
   changeWakes(changes: readonly WakeChange[]): ActorKey[] {
