@@ -9,7 +9,7 @@ import { Wait } from '../channels/waiter.ts'
 import { isAnchor } from '../context/goroutine-group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
-import { isChannelOrGroup, type WaitNode } from '../turns/waits.ts'
+import type { WaitNode } from '../turns/waits.ts'
 import type { Core } from './core.ts'
 import { isGroupProxy, isSettled } from '../groups/groups.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
@@ -77,9 +77,15 @@ export function hasUnfinishedMessages({ directory }: Core): boolean {
     if (status !== 'running' || mailbox?.count || openTurns(cell).length > 0) return true
     if (extra?.waits?.has(({ kind }) => kind === 'run') === true) return true
     if (extra?.transactions?.hasWork === true || (isGroupProxy(cell) && !isSettled(cell))) return true
-    if (extra?.pipes?.size && extra.waits?.has(isChannelOrGroup) !== true) return true
+    if (extra?.pipes?.size && !mayAllAwaitChannels(extra.pipes.size, [...(extra.waits ?? [])])) return true
   }
   return false
+}
+
+/** A piped receive may wait for ever, like an idle actor. A promise does not show its wait, so each wait excuses one pipe. */
+function mayAllAwaitChannels(pipes: number, waits: readonly WaitNode[]): boolean {
+  const onChannels = waits.filter(wait => operationsOf(wait).length > 0)
+  return onChannels.length >= pipes && !waits.some(({ kind }) => kind === 'group')
 }
 
 /** True if any code on this thread waits for a channel. */
