@@ -8,6 +8,7 @@
 import { InvalidCall, NotSendable } from '../errors.ts'
 import { type Serializer, serializerKey, serializerOf } from '../values/sendable.ts'
 import { type BareBytes, copiedBytes, MovedBytes, nativeOfBytes, restoreView } from '../values/transfer.ts'
+import { isFileBacked } from './file-blobs.ts'
 import { MovedObject, passingByName, passingOf } from './platform-objects.ts'
 import { isSharedView, markShared } from '../values/shared-bytes.ts'
 
@@ -139,6 +140,8 @@ function isAttachment(value: object): boolean {
   if (nativeOfBytes(value) !== undefined) return isLarge(value as ArrayBuffer) && serializerOf(value) === undefined
   const candidate = passingByName(value)
   if (candidate === null && !ArrayBuffer.isView(value)) ordinaryPrototypes.add(prototype)
+  if (candidate === 'clone' && value instanceof Blob && serializerOf(value) === undefined && isFileBacked(value))
+    return true
   const passing = candidate === 'transferIfMoved' ? null : passingOf(value)
   if (passing === 'clone') cloneIdOf(value)
   return passing !== null
@@ -160,6 +163,7 @@ function placeholderOf(value: object, collector: AttachmentCollector): Placehold
     collector.copiedBytes += copy.buffer.byteLength
     return ['buffer', buffers.push(copy) - 1]
   }
+  if (value instanceof Blob) throw new NotSendable('', 'a Blob that reads from a file (pass its stream() or its bytes)')
   const object = value instanceof MovedObject ? value.object : value
   if ('locked' in object && object.locked === true) throw new NotSendable('', 'a locked stream')
   return ['transfer', transfers.push(object) - 1]
