@@ -11,6 +11,14 @@ export interface ChangedRule {
 export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
   [V0_6_0]: [
     {
+      tests: /footprint.*a plain system adds only its listeners|servers.*the buffered logs of handlers/,
+      why: 'Worker threads call their exit listeners when the process exits.',
+    },
+    {
+      tests: /offload\/abandoned.*a slow sink gets all/,
+      why: 'A write to a transferred stream waits for its sink, so the caller must read before the run ends.',
+    },
+    {
       tests: /overload\/shedding.*the proxy of a replicated actor refuses/,
       why: 'It passes by its one seed. The release fails it with 8 of 10 seeds.',
     },

@@ -2,6 +2,7 @@
 //
 // Invariant: no file inside the package imports this one, so each part can be read and loaded without the rest.
 import './node-version.ts'
+import './runtime/modules/start-folder.ts' // before the program can change its working directory
 import './runtime/threads/bare-clock.ts'
 import './runtime/time/real-time.ts' // before a test can install fake timers
 export { behavior } from './api/behavior.ts'

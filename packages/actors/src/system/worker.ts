@@ -8,7 +8,8 @@
 import { parentPort } from 'node:worker_threads'
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import { adoptTrust } from '../runtime/modules/authorities.ts'
-import { prepareThreadExit, watchLoggers } from '../runtime/offload/thread-exit.ts'
+import { leaveStartFolder } from '../runtime/modules/start-folder.ts'
+import { ThreadExit } from '../runtime/offload/thread-exit.ts'
 import { PortConnection } from '../runtime/store/port-connection.ts'
 import { NodePlatform } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
@@ -35,7 +36,8 @@ export async function host({
 }: HostTask): Promise<void> {
   if (output !== undefined) redirectOutput(output)
   adoptTrust()
-  watchLoggers()
+  leaveStartFolder()
+  const exit = new ThreadExit()
   const makeCore = await coreMaker(coreFrom)
   const emit = (event: string, data: unknown): void =>
     core.calls.send(0, 'emit', port.record(event, data) ? [RECORDED_EVENT, [event, data]] : [event, data])
@@ -62,7 +64,6 @@ export async function host({
     await core.flushSpans()
     port.close()
     platform.close()
-    await prepareThreadExit()
-    parentPort!.postMessage({ kind: 'troupe:finished' })
+    await exit.end(() => parentPort!.postMessage({ kind: 'troupe:finished' }))
   })
 }

@@ -272,7 +272,7 @@ test.each(['close', 'upgrade'])(
     const stream = createWriteStream('stream.log', { flags: 'a' })
     const transport = pino.transport({ target: 'pino/file', options: { destination: 'transport.log', minLength: 4096 } })
     await new Promise(done => transport.once('ready', done))
-    for (const event of ['exit', 'beforeExit']) process.on(event, () => isMainThread || console.error(event))
+    process.on('beforeExit', () => isMainThread || console.error('beforeExit'))
     const log = text => void (logger.child({}).info(text), pino(transport).info(text), stream.write(text))
     export const job = offload(import.meta, 'job', () => log('job'))
     ${defining('cart', `log('handler')`)}`
@@ -320,12 +320,13 @@ test('threads call their exit listeners when a signal ends the process', async (
 test('a thread that an exception ends calls no exit listener', async () => {
   const cwd = project({
     'main.js': `TROUPE\nimport { writeSync } from 'node:fs'
-      process.on('exit', () => writeSync(1, 'exit'))
-      const crash = () => new Promise(() => setTimeout(() => { throw new Error('broken') }))
+      const listen = () => process.on('exit', () => writeSync(1, 'exit'))
+      const crash = () => new Promise(() => setTimeout(() => { listen(); throw new Error('broken') }))
       export const job = offload(import.meta, 'job', crash)
       ${defining('cart', 'crash()')}
       const system = await createSystem({ threads: 1 })
       const ref = await system.spawn(cart)
+      listen()
       await Promise.allSettled([system.run(job), ref.ask.get()])
       await system.close()`,
   })

@@ -14,13 +14,19 @@ describe.each([0, 1])('from thread %i', n => {
   })
 })
 
+// From another thread, the cancellation could arrive after the return.
+test('run closes the arguments of a cancelled function that still returns', async () => {
+  expect(await system.go(abandon('returned after a cancellation'), { on: thread(0) }).done).toBe('closed')
+})
+
 test('a slow sink gets all that was written before the thread ended', async () => {
   const [closed, open] = [new TransformStream(), new TransformStream()]
-  await Promise.allSettled([system.run(crash, closed.writable, true), system.run(crash, open.writable, false)])
+  const runs = Promise.allSettled([system.run(crash, closed.writable, true), system.run(crash, open.writable, false)])
   expect(await Array.fromAsync(closed.readable)).toEqual(['a'])
   const reader = open.readable.getReader()
   expect((await reader.read()).value).toBe('a')
   await expect(reader.read()).rejects.toMatchObject({ code: 'thread-lost' })
+  await runs
 })
 
 test('output comes before the result, and before the progress of a function that never returns', async () => {

@@ -56,6 +56,7 @@ test('a plain system adds only its listeners to the process, and its close leave
   expect(found).toEqual({
     imported: [],
     running: [
+      'listener of exit',
       'listener of unhandledRejection',
       'listener of worker',
       'max listeners',

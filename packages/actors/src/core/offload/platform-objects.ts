@@ -53,6 +53,10 @@ export function passingByName(value: object): Passing | null {
   return passing
 }
 
+/** The reason with which the streams among a function's arguments end if it throws or is cancelled. */
+export const failedRunError = (): Error =>
+  new Aborted('run: the call that had this stream has failed or was cancelled', { ran: 'unknown' })
+
 /**
  * Closes transferable objects that nobody will receive. Otherwise their other ends would wait for ever, and Node.js would
  * throw when it collects a file handle. It has no effect on an object that a port has taken.

@@ -13,7 +13,7 @@ import type { Admission } from '../access/admission.ts'
 import { ALL_FEEDS } from './feed-routes.ts'
 import { NodeIncoming } from '../incoming.ts'
 import type { Sockets } from './sockets.ts'
-import { hasOpenResponse } from '../../runtime/threads/private-apis.ts'
+import { hasOpenResponse } from '../../runtime/offload/private-apis.ts'
 
 const PROTOCOL = 'troupe'
 /** How long the socket stays open after a WebSocket upgrade was refused, so that the caller can read the response. */

@@ -25,7 +25,7 @@ export function saveCompileCacheSoon(): void {
 }
 
 /** Returns the `new Worker` options that enable the compile cache, or undefined if the cache is off. */
-export function compileCache(): { env: NodeJS.ProcessEnv } | undefined {
+export function compileCache(env: NodeJS.ProcessEnv = process.env): { env: NodeJS.ProcessEnv } | undefined {
   const folder = cacheFolder()
-  return folder === undefined ? undefined : { env: { ...process.env, NODE_COMPILE_CACHE: folder } }
+  return folder === undefined ? undefined : { env: { ...env, NODE_COMPILE_CACHE: folder } }
 }

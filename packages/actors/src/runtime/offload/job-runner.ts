@@ -22,10 +22,9 @@ import {
   notTransferable,
   perform,
   transferableBytesOf,
-  transferListOf,
 } from '../../core/offload/job.ts'
 import { definedOffload, type OffloadValue } from '../../core/offload/offload.ts'
-import { closeTransfers } from '../../core/offload/platform-objects.ts'
+import { closeTransfers, failedRunError } from '../../core/offload/platform-objects.ts'
 import type { FrameCodec } from '../../core/platform.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { noteDropped } from '../lanes/shared-garbage.ts'
@@ -45,6 +44,7 @@ import {
 import { claimWakeUp, maySpin } from './outcome-watch.ts'
 import { SlotPayloads } from './slot-payloads.ts'
 import { Spin } from './spin.ts'
+import { postWithStreams, restoreStreams } from './transferred-streams.ts'
 
 const TURN_MS = 0.1
 const MAX_STEPS_PER_TURN = 64
@@ -81,6 +81,8 @@ export class JobRunner {
   #outcome: JobOutcome | undefined = undefined
   /** The current job's ports, streams and handles, until its function gets them. */
   #transfers: readonly object[] | undefined = undefined
+  /** Those of the last posted job, in case it fails. */
+  #lastTransfers: readonly object[] | undefined = undefined
   /** True if the outcome must follow messages about its job through the port. */
   #needsPort = false
   /** What the next step starts, instead of an offer: a posted job, or one whose module has loaded. */
@@ -119,6 +121,7 @@ export class JobRunner {
   receive(request: Exclude<OffloadRequest, { kind: 'close' }>): void {
     if (request === 'wake') return this.wake()
     if (request.kind === 'job') return this.#continueWith(() => this.#startPosted(request.slot, request.job))
+    if (request.kind === 'closeArguments') return closeTransfers(this.#lastTransfers, failedRunError())
     if (request.kind === 'unshare') return request.ids.forEach(id => this.#dropClones(id))
     this.#clones.set(request.list.id, request.list.objects)
     Atomics.sub(this.#task.words, UNREAD_KIB, request.list.kib)
@@ -187,9 +190,10 @@ export class JobRunner {
 
   // ── one job ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #startPosted(slot: number, job: Job): void {
+  #startPosted(slot: number, sent: Job): void {
+    const job = restoreStreams(sent, this.#deps.codec)
     Atomics.compareExchange(this.#task.words, PAUSE, AWAITS_JOB, 0)
-    this.#transfers = job.transfers
+    this.#transfers = this.#lastTransfers = job.transfers
     if (this.#ring.advance(slot, this.#task.number, POSTED, TAKEN)) this.#start(slot, job)
     else this.#release(slot, WITHDRAWN)
   }
@@ -244,7 +248,9 @@ export class JobRunner {
       if (((this.#reported - delivered) | 0) < MAX_UNDELIVERED) break
       Atomics.wait(words, DELIVERED, delivered)
     }
-    this.post({ kind: 'progress', slot: this.#slot, listener, value }, transferListOf(value))
+    postWithStreams(value, this.#deps.codec, (sent, list) =>
+      this.post({ kind: 'progress', slot: this.#slot, listener, value: sent }, list),
+    )
     this.#reported++
     this.#reportedInJob++
   }
@@ -269,9 +275,10 @@ export class JobRunner {
     }
     this.#leaveJob()
     try {
-      this.post({ kind: 'outcome', slot, outcome }, transferListOf(outcome))
+      postWithStreams(outcome, this.#deps.codec, (sent, list) =>
+        this.post({ kind: 'outcome', slot, outcome: sent }, list),
+      )
     } catch (error) {
-      closeTransfers(outcome.transfers, error)
       this.post({
         kind: 'outcome',
         slot,

@@ -10,6 +10,7 @@ import {
   echo,
   exit,
   fail,
+  listenForExit,
   noise,
   resize,
   sleepForEver,
@@ -186,6 +187,14 @@ test('close ends all threads, whatever they do', async () => {
   expect(await lost).toBeInstanceOf(ThreadLost)
   await stopped()
   expect(pool.threads).toBe(0)
+})
+
+test('an idle thread stays in the pool only while it has an exit listener', async () => {
+  const { run, pool } = opened(1, 20)
+  await run(listenForExit, true)
+  await new Promise(done => setTimeout(done, 200))
+  expect(await run(listenForExit, false)).toBe(1)
+  await expect.poll(() => pool.threads).toBe(0)
 })
 
 test('a thread that ends because it is idle first closes its resources', async () => {

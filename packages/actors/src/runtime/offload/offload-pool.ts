@@ -3,7 +3,8 @@
 // Invariants:
 // - The pool has a thread for each unfinished job, up to its width. A job belongs to no thread until one is free for it.
 // - A thread runs one function at a time, and exits after an idle timeout. It first closes its resources.
-//   `minThreads` threads start with the pool, and stay. So does a thread that may still serve a port or a stream.
+//   `minThreads` threads start with the pool, and stay. So does a thread that may still serve a port or a stream, or
+//   that has `exit` listeners.
 // - A function that is cancelled after its call gets CANCEL_GRACE_MS to return. Then its thread is terminated, even inside
 //   a loop. The job fails when the function has returned, or the thread has exited.
 // - A thread that still starts or loads is kept. Otherwise deadlines shorter than a start would end every new thread, and
@@ -171,9 +172,11 @@ export class OffloadPool {
   #settle(finished: readonly FinishedJob[]): void {
     this.#flushOutput()
     const now = performance.now()
-    for (const { thread: number } of finished) {
+    for (const { thread: number, pending, outcome } of finished) {
       const thread = this.#threads.get(number)
       if (thread === undefined) continue
+      if (pending.job.transfers !== undefined && (outcome === undefined || outcome.kind === 'error'))
+        thread.closeArguments()
       thread.hasServed = true
       thread.idleSince = now
       if (!thread.isUsable) this.#retireIfFree(thread)
@@ -228,7 +231,7 @@ export class OffloadPool {
       clockOrigin: this.#options.clock.origin,
       output: this.#options.output?.access(),
     }
-    const thread = new PoolThread(this.#workerOptions, this.#events, shared)
+    const thread = new PoolThread(this.#workerOptions, this.#events, shared, this.#options.codec)
     this.#threads.set(thread.number, thread)
     this.#clones.shareAllWith(thread)
   }
@@ -342,7 +345,8 @@ export class OffloadPool {
     if (thread.hasTransferred) return
     const { idle = IDLE_TIMEOUT_MS } = this.#options
     const leftMs = thread.idleSince + idle - performance.now()
-    if (leftMs <= 0 && this.#ready.indexOf(thread) >= this.#minThreads && this.#retireIfFree(thread)) return
+    const isSpare = this.#ready.indexOf(thread) >= this.#minThreads && !thread.hasExitListeners
+    if (leftMs <= 0 && isSpare && this.#retireIfFree(thread)) return
     thread.idleTimer = setTimeout(() => this.#retireWhenIdle(thread), leftMs > 0 ? leftMs : idle).unref()
   }
   /** Takes a thread without a job out of the pool. It closes its resources, and ends. */

@@ -42,6 +42,8 @@ export const IS_ENDING = 2
 export type OffloadRequest =
   | 'wake'
   | { readonly kind: 'job'; readonly slot: number; readonly job: Job }
+  /** The last posted job has failed or was cancelled, so the thread closes what came with it. */
+  | { readonly kind: 'closeArguments' }
   | { readonly kind: 'share'; readonly list: SharedList }
   | { readonly kind: 'unshare'; readonly ids: readonly number[] }
   | { readonly kind: 'close'; readonly withinMs: number }

@@ -19,7 +19,8 @@ import { SharedTable } from '../codec/shared-table.ts'
 import { redirectOutput } from './thread-output.ts'
 import { JobRunner } from './job-runner.ts'
 import type { OffloadRequest, OffloadTask } from './offload-protocol.ts'
-import { prepareThreadExit, watchLoggers } from './thread-exit.ts'
+import { leaveStartFolder } from '../modules/start-folder.ts'
+import { ThreadExit } from './thread-exit.ts'
 import type { DeclaredClass } from '../../core/platform.ts'
 import { expectRefusals } from '../../core/values/declared-refusals.ts'
 import { sharedBytesHooks } from '../../core/values/shared-bytes.ts'
@@ -30,7 +31,7 @@ import { callTracking } from '../modules/host-mark.ts'
 const EXCEPTION_GRACE_MS = 60_000
 
 adoptTrust()
-watchLoggers()
+leaveStartFolder()
 sharedBytesHooks.watch = watchShared
 expectRefusals((workerData as { refusals: DeclaredClass[] }).refusals)
 const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
@@ -69,9 +70,10 @@ export function serve(task: OffloadTask): void {
     return job === null || (job !== undefined && job === runner.currentJob)
   }
   task.port.on('message', (request: OffloadRequest) => {
-    if (request !== 'wake' && request.kind === 'close') void closeResources(runner, request.withinMs)
+    if (request !== 'wake' && request.kind === 'close') void closeResources(runner, exit, request.withinMs)
     else runner.receive(request)
   })
+  const exit = new ThreadExit()
   process.on('unhandledRejection', reason => runner.post({ kind: 'rejection', packed: packedError(reason, codec) }))
   process.on('uncaughtException', error => handleException(runner, error))
   saveCompileCacheSoon()
@@ -92,9 +94,8 @@ function handleException(runner: JobRunner, error: unknown): void {
   )
 }
 
-async function closeResources(runner: JobRunner, withinMs: number): Promise<void> {
+async function closeResources(runner: JobRunner, exit: ThreadExit, withinMs: number): Promise<void> {
   await resources.close(withinMs)
-  await prepareThreadExit()
   saveCompileCache()
-  runner.post({ kind: 'closed', failures: closeFailures })
+  await exit.end(() => runner.post({ kind: 'closed', failures: closeFailures }))
 }

@@ -5,7 +5,7 @@
 // - Only thread 0 receives runs. The other threads use only the codec.
 import { availableParallelism } from 'node:os'
 import { attachmentSerializer, type ThreadPost } from '../../core/offload/attachments.ts'
-import type { Job } from '../../core/offload/job.ts'
+import type { Job, JobOutcome } from '../../core/offload/job.ts'
 import type { JobClient, Offloading, Submission } from '../../core/offload/queue.ts'
 import { Codec } from '../codec/codec.ts'
 import type { Clock } from '../lanes/clock.ts'
@@ -13,6 +13,7 @@ import type { OffloadPool } from './offload-pool.ts'
 import { assertNotBundled } from './own-files.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
 import type { ThreadOutput } from './thread-output.ts'
+import { postWithStreams, restoreStreams } from './transferred-streams.ts'
 
 /** So many waiting jobs lie ready in the ring, so that threads go on while the first thread does something else. */
 const MIN_LOOKAHEAD = 128
@@ -45,7 +46,7 @@ class EarlySubmission implements Submission {
 
 export class PoolOffloading implements Offloading {
   width: number = availableParallelism()
-  /** Set when the thread starts. */
+  /** Set by `connect`, when the thread starts. */
   post!: ThreadPost
   readonly isMemoryShort: () => boolean
   #settings: (OffloadSettings & { readonly output: ThreadOutput }) | undefined
@@ -71,6 +72,14 @@ export class PoolOffloading implements Offloading {
 
   get lookahead(): number {
     return Math.max(MIN_LOOKAHEAD, LOOKAHEAD_PER_THREAD * this.width)
+  }
+
+  connect(ports: ThreadPost): void {
+    this.post = {
+      send: (to, message) =>
+        postWithStreams(message as Job | JobOutcome, this.codec, (sent, list) => ports.send(to, sent, list)),
+      take: (from, ticket) => restoreStreams(ports.take(from, ticket) as Job | JobOutcome, this.codec),
+    }
   }
 
   /** On thread 0: applies the system's options, and starts the threads that stay warm. */

@@ -4,8 +4,9 @@
 import { setImmediate } from 'node:timers/promises'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { messageOf, ThreadLost } from '../../core/errors.ts'
-import { type Job, type JobOutcome, type PackedBytes, transferListOf } from '../../core/offload/job.ts'
-import { closeTransfers } from '../../core/offload/platform-objects.ts'
+import type { Job, JobOutcome, PackedBytes } from '../../core/offload/job.ts'
+import { failedRunError } from '../../core/offload/platform-objects.ts'
+import type { FrameCodec } from '../../core/platform.ts'
 import {
   AWAITS_JOB,
   DELIVERED,
@@ -23,6 +24,7 @@ import {
 import type { SharedList } from './shared-clones.ts'
 import { StreamGuard } from './stream-guard.ts'
 import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
+import { postWithStreams, restoreStreams } from './transferred-streams.ts'
 
 export interface PoolThreadEvents {
   ready(thread: PoolThread): void
@@ -53,6 +55,7 @@ export class PoolThread {
   needsProbe = false
   readonly #worker: TaskWorker
   readonly #events: PoolThreadEvents
+  readonly #codec: FrameCodec
   readonly #port: MessagePort
   readonly #portClosed: Promise<unknown>
   readonly #words = new Int32Array(new SharedArrayBuffer(THREAD_WORDS * 4))
@@ -63,12 +66,18 @@ export class PoolThread {
   readonly #resourcesClosed = Promise.withResolvers<readonly string[]>()
   #exited: Promise<void> | undefined = undefined
 
-  constructor(options: TaskWorkerOptions, events: PoolThreadEvents, shared: Omit<OffloadTask, 'port' | 'words'>) {
+  constructor(
+    options: TaskWorkerOptions,
+    events: PoolThreadEvents,
+    shared: Omit<OffloadTask, 'port' | 'words'>,
+    codec: FrameCodec,
+  ) {
     const { port1, port2 } = new MessageChannel()
     const task: OffloadTask = { ...shared, port: port2, words: this.#words }
     this.number = shared.number
     this.#words[IS_ASLEEP] = 1
     this.#events = events
+    this.#codec = codec
     this.#port = port1.on('message', (notice: OffloadNotice) => this.#receive(notice))
     port1.unref()
     this.#portClosed = new Promise(resolve => port1.once('close', resolve))
@@ -80,6 +89,9 @@ export class PoolThread {
 
   get hasEnded(): boolean {
     return this.#exited !== undefined
+  }
+  get hasExitListeners(): boolean {
+    return this.#worker.hasExitListeners
   }
 
   /** Makes the thread look at the ring, if it sleeps. */
@@ -93,16 +105,20 @@ export class PoolThread {
   }
   /** Gives a job to the thread, which must be free. It takes no offer before that job. Throws if the port refuses it. */
   postJob(slot: number, job: Job): void {
-    const sent = job.transfers ? { ...job, transfers: job.transfers.map(one => this.#streams.guardArgument(one)) } : job
+    const guarded = job.transfers ? { ...job, transfers: this.#streams.guardArguments(job.transfers) } : job
     Atomics.store(this.#words, PAUSE, AWAITS_JOB)
     try {
-      this.#post({ kind: 'job', slot, job: sent }, transferListOf(sent))
+      postWithStreams(guarded, this.#codec, (sent, list) => this.#post({ kind: 'job', slot, job: sent }, list))
     } catch (error) {
       Atomics.store(this.#words, PAUSE, 0)
-      closeTransfers(sent.transfers, error)
       throw error
     }
     this.hasTransferred ||= job.transfers !== undefined
+  }
+  /** Closes what was transferred with the last posted job. Only this side can end a stream that the function has locked. */
+  closeArguments(): void {
+    this.#streams.failArguments(failedRunError())
+    this.#post({ kind: 'closeArguments' })
   }
   /** Returns how long the thread has been without a job. `now` is a time on the system's clock. */
   freeMs(now: number): number {
@@ -155,7 +171,8 @@ export class PoolThread {
   #guarded(outcome: JobOutcome): JobOutcome {
     if (outcome.transfers === undefined) return outcome
     this.hasTransferred = true
-    return { ...outcome, transfers: outcome.transfers.map(object => this.#streams.guardResult(object)) }
+    const restored = restoreStreams(outcome, this.#codec)
+    return { ...restored, transfers: restored.transfers!.map(object => this.#streams.guardResult(object)) }
   }
   #passProgress(slot: number, listener: number, value: JobOutcome): void {
     const number = ++this.#reported

@@ -1,37 +1,51 @@
 // Makes the web streams that were passed to or from an offload thread fail when that thread ends. Node.js would let their
-// other ends wait for ever.
-import { setImmediate } from 'node:timers/promises'
+// other ends wait for ever. The arguments of a call also fail with that call.
 
 export class StreamGuard {
   /** The functions that reject the reads and writes that are under way, and the waits for open streams. */
   readonly #pending = new Set<(error: Error) => void>()
+  /** The functions that fail the streams among the latest arguments. */
+  #argumentEnds: ((error: Error) => Promise<void>)[] = []
   #error: Error | undefined = undefined
 
-  /** Returns a stream that forwards to `object`, or `object` itself if it is no stream. */
+  /** Returns a stream that forwards to `object`, or `object` itself if it needs no guard. */
   guardResult(object: object): object {
     if (object instanceof ReadableStream) return this.#readable(object)
-    if (object instanceof WritableStream) return this.#writable(object)
     return object instanceof TransformStream ? this.#transform(object) : object
   }
   /** Like `guardResult`. A TransformStream leaves no end behind, and a locked stream is for the port to refuse. */
-  guardArgument(object: object): object {
-    if (object instanceof ReadableStream && !object.locked) return this.#readable(object)
-    return object instanceof WritableStream && !object.locked ? this.#sink(object) : object
+  guardArguments(objects: readonly object[]): object[] {
+    this.#argumentEnds = []
+    return objects.map(object => {
+      if (object instanceof ReadableStream && !object.locked) return this.#readable(object, true)
+      return object instanceof WritableStream && !object.locked ? this.#sink(object) : object
+    })
+  }
+  failArguments(error: Error): void {
+    // The microtask keeps the callbacks of a user's stream from running inside the pool's code.
+    void Promise.allSettled(this.#argumentEnds.splice(0).map(end => Promise.resolve(error).then(end)))
   }
   fail(error: Error): void {
     this.#error = error
     for (const reject of this.#pending) reject(error)
   }
 
-  #readable(stream: ReadableStream): ReadableStream {
+  #readable(stream: ReadableStream, isArgument = false): ReadableStream {
     const reader = stream.getReader()
     this.#onFailure(reader.closed, error => reader.cancel(error))
+    const start = (controller: ReadableStreamDefaultController): void => {
+      if (!isArgument) return
+      this.#argumentEnds.push(error => {
+        controller.error(error) // or the function's reader would take the cancellation for the end of the data
+        return reader.cancel(error)
+      })
+    }
     const pull = async (controller: ReadableStreamDefaultController): Promise<void> => {
       const { done, value } = await this.#unlessFailed(reader.read())
       if (done) controller.close()
       else controller.enqueue(value)
     }
-    return new ReadableStream({ pull, cancel: reason => reader.cancel(reason) }, { highWaterMark: 0 })
+    return new ReadableStream({ start, pull, cancel: reason => reader.cancel(reason) }, { highWaterMark: 0 })
   }
   #writable(stream: WritableStream): WritableStream {
     const writer = stream.getWriter()
@@ -41,23 +55,14 @@ export class StreamGuard {
       abort: reason => this.#unlessFailed(writer.abort(reason)),
     })
   }
-  /** Unlike `#writable`, the thread is the writer. What it has sent before its end still arrives, including a close. */
+  /** Unlike `#writable`, the thread is the writer. */
   #sink(stream: WritableStream): WritableStream {
     const writer = stream.getWriter()
-    let latest = Promise.resolve()
-    this.#onFailure(writer.closed, async error => {
-      for (let awaited; awaited !== latest;) {
-        await (awaited = latest)
-        // The event loop reads the stream's port between two immediates.
-        await setImmediate()
-        await setImmediate()
-      }
-      await writer.abort(error)
-    })
+    this.#argumentEnds.push(error => writer.abort(error))
     return new WritableStream({
       start: controller => void writer.closed.catch((error: unknown) => controller.error(error)),
-      write: chunk => (latest = writer.write(chunk)),
-      close: () => (latest = writer.close()),
+      write: chunk => writer.write(chunk),
+      close: () => writer.close(),
       abort: reason => writer.abort(reason),
     })
   }

@@ -17,7 +17,9 @@ import { currentTrust } from '../modules/authorities.ts'
 import { compileCache } from '../modules/compile-cache.ts'
 import { loadingMode } from '../modules/importer.ts'
 import { type ThreadKind, watchModulesFor } from '../modules/module-watch.ts'
+import { inStartFolder } from '../modules/start-folder.ts'
 import { onWorkerMessage } from '../modules/worker-messages.ts'
+import { createExitWords, keepParked, NO_LISTENERS, notifyAtExit, PARKED } from './process-exit.ts'
 
 export interface TaskWorkerOptions {
   /** `url` is the worker's module. Each task calls that module's export `name`. */
@@ -33,9 +35,12 @@ export interface TaskWorkerOptions {
 }
 
 export class TaskWorker {
+  /** Called if `end` leaves the worker parked for its `exit` listeners, so that it emits no `exit` event. */
+  onParked: () => void = () => {}
   readonly #options: TaskWorkerOptions
   #pool: Piscina | undefined
   #worker: Worker | undefined
+  #exitWords = createExitWords()
   #unwatchModules: (() => void) | undefined
   /** True once the worker has loaded the module. */
   #ready = false
@@ -49,6 +54,10 @@ export class TaskWorker {
   /** The current worker thread, or undefined if none is running. */
   get worker(): Worker | undefined {
     return this.#worker
+  }
+
+  get hasExitListeners(): boolean {
+    return Atomics.load(this.#exitWords, 0) !== NO_LISTENERS
   }
 
   /** Starts the worker ahead of its first task. If that fails, the task tries again and reports the cause. */
@@ -80,11 +89,13 @@ export class TaskWorker {
     signal: EventEmitter | null = null,
   ): Promise<unknown> {
     try {
-      const pool = (this.#pool ??= this.#open())
-      // Piscina declares `transferList` with the wrong type, that of another function's options.
-      const outcome = pool.run(task, { transferList: transferList as never, signal })
-      this.#track(pool.threads[0]!)
-      return outcome
+      return inStartFolder(env => {
+        const pool = (this.#pool ??= this.#open(env))
+        // Piscina declares `transferList` with the wrong type, that of another function's options.
+        const outcome = pool.run(task, { transferList: transferList as never, signal })
+        this.#track(pool.threads[0]!)
+        return outcome
+      })
     } catch (error) {
       this.#forget() // Discard the pool, or it would start this task alongside the next one.
       await setImmediate() // Fail asynchronously, like any other failure, so that the caller can attach listeners.
@@ -92,9 +103,10 @@ export class TaskWorker {
     }
   }
 
-  #open(): Piscina {
+  #open(env: NodeJS.ProcessEnv | undefined): Piscina {
     const { url, name, idle, workerData, resourceLimits, loads } = this.#options
     this.#unwatchModules = loads && watchModulesFor(loads)
+    this.#exitWords = createExitWords()
     const pool = new Piscina({
       filename: url.href,
       name,
@@ -103,10 +115,10 @@ export class TaskWorker {
       idleTimeout: idle,
       recordTiming: false,
       atomics: 'disabled', // or Piscina would block the thread once the function has returned
-      workerData: { ...workerData, ...currentTrust(), ...loadingMode },
+      workerData: { ...workerData, ...currentTrust(), ...loadingMode, exitWords: this.#exitWords },
       // A module that reads settings from argv must find the same values on each thread.
       argv: process.argv.slice(2),
-      ...compileCache(),
+      ...(compileCache(env) ?? (env && { env })),
       ...(resourceLimits && { resourceLimits }),
     })
     pool.on('workerCreate', () => (this.#ready = true))
@@ -117,6 +129,7 @@ export class TaskWorker {
     if (worker === this.#worker) return
     this.#worker = worker
     this.#ready = false
+    notifyAtExit(worker, this.#exitWords)
     const onExit = (error: unknown): void => {
       if (this.#worker !== worker) return
       this.#rejectTask?.(this.#ready ? error : notStarted(error))
@@ -126,12 +139,14 @@ export class TaskWorker {
     worker.once('exit', code => onExit(new Error(`worker exited with code: ${code}`)))
   }
 
-  /** Terminates the thread and its task. Resolves when the thread has exited, so never if it is stuck. */
+  /** Ends the thread and its task. Resolves when the thread has exited or is parked, so never if it is stuck. */
   async end(): Promise<void> {
     const pool = this.#pool
     this.#forget()
     this.#rejectTask?.(new Error('it was terminated'))
-    await pool?.destroy()
+    if (pool === undefined || Atomics.load(this.#exitWords, 0) !== PARKED) return await pool?.destroy()
+    keepParked(() => pool.destroy())
+    this.onParked()
   }
   #forget(): void {
     this.#unwatchModules?.()

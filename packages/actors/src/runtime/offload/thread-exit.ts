@@ -1,94 +1,106 @@
-// Flushes the logs of a worker thread before it ends. Troupe terminates its workers, which would drop buffered lines.
+// The end of a worker thread, and its `exit` listeners. process-exit.ts is the first thread's side.
 //
-// Invariant: a thread calls its `exit` listeners only if the process is certain to exit. A module adds them for the end
-// of the process, and they may remove what other threads still use.
-import { subscribe } from 'node:diagnostics_channel'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { messageOf } from '../../core/errors.ts'
+// Invariants:
+// - A thread calls its `exit` listeners only if the process is certain to exit. A module adds them for the end of the
+//   process, and they may remove what other threads still use.
+// - A thread that ends in order with such listeners is parked. It runs no other code again, as if it had been terminated.
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
+import { MessagePort, workerData } from 'node:worker_threads'
 import { isExitAnnounced } from '../modules/host-mark.ts'
+import { activeHandles } from './private-apis.ts'
+import { CALLING, EXITING, HAS_LISTENERS, NO_LISTENERS, PARKED } from './process-exit.ts'
+import { attempt, flushLoggers, hasTransports, watchLoggers } from './thread-loggers.ts'
+import { flushOutput, printDirectly } from './thread-output.ts'
+import { openPorts } from './transferred-streams.ts'
 
 /** How long a thread waits for writes that are under way. A module that always writes must not delay its end. */
 const WRITES_TIMEOUT_MS = 500
 const WRITE_REQUEST = /^(FSReq|WriteWrap|SimpleWriteWrap)/
+/** The names of the `exit` listeners that Node.js itself adds to a worker as it starts. */
+const NODE_LISTENER = /^(flushSync|handleProcessExit)$/
 
-interface Destination {
-  readonly destroyed?: boolean
-  readonly writableEnded?: boolean
-  flushSync?(): void
-  end?(): void
-  once?(event: 'close', listener: () => void): unknown
-}
-const destinations = new Set<Destination>()
-/** The streams of pino's transports. Each has a worker, which writes its own buffer only when the stream ends. */
-const transports = new Set<Destination>()
+export class ThreadExit {
+  readonly #words = (workerData as { exitWords: Int32Array }).exitWords
+  readonly #nodeListeners = new Set(process.listeners('exit').filter(({ name }) => NODE_LISTENER.test(name)))
+  readonly #ownPorts = new Set(activeHandles())
+  #awaitsExit = false
 
-/** Notes the streams to which pino writes on this thread. It flushes them itself only on the main thread. */
-export function watchLoggers(): void {
-  let key: symbol | undefined
-  subscribe('tracing:pino_asJson:start', message => {
-    const logger = (message as { instance: Record<symbol, Destination | undefined> }).instance
-    // Each copy of pino has a symbol of its own.
-    if (key === undefined || logger[key] === undefined) key = streamKeyOf(logger)
-    const stream = key && logger[key]
-    if (stream === undefined || destinations.has(stream)) return
-    destinations.add(stream)
-    stream.once?.('close', () => destinations.delete(stream))
-  })
-  process.on('worker', worker => {
-    const stream = (worker as { stream?: Partial<WeakRef<Destination>> }).stream?.deref?.()
-    if (stream?.flushSync === undefined) return
-    transports.add(stream)
-    worker.once('exit', () => transports.delete(stream))
-  })
-  // Node.js itself emits `exit` on a worker that an exception ends.
-  process.on('uncaughtExceptionMonitor', () => {
-    if (process.listenerCount('uncaughtException') > 0 || process.hasUncaughtExceptionCaptureCallback()) return
-    process.removeAllListeners('exit')
-    flushLoggers()
-  })
-}
-
-function streamKeyOf(logger: object | null): symbol | undefined {
-  if (logger === null) return undefined
-  const key = Object.getOwnPropertySymbols(logger).find(({ description }) => description === 'pino.stream')
-  return key ?? streamKeyOf(Object.getPrototypeOf(logger) as object | null)
-}
-
-/** Resolves when the thread may be terminated. Never rejects. */
-export async function prepareThreadExit(): Promise<void> {
-  const until = performance.now() + WRITES_TIMEOUT_MS
-  while (isWriting() && performance.now() < until) await sleep(1)
-  flushLoggers(isExitAnnounced() ? process.listeners('exit') : [])
-  await flushOutput()
-}
-
-/** Resolves when the main thread has taken what this thread has printed. */
-async function flushOutput(): Promise<void> {
-  for (const stream of [process.stdout, process.stderr])
-    if (stream.writableLength > 0) await new Promise(done => stream.write('', done))
-}
-
-const isWriting = (): boolean => process.getActiveResourcesInfo?.().some(kind => WRITE_REQUEST.test(kind)) === true
-
-function flushLoggers(exitListeners: readonly ((code: number) => void)[] = []): void {
-  destinations.difference(transports).forEach(flush)
-  for (const listener of exitListeners) attempt("a listener of 'exit'", () => listener.call(process, 0))
-  // Transports come last, as a listener or another destination may write to one.
-  transports.forEach(flush)
-}
-
-function flush(stream: Destination): void {
-  if (stream.destroyed === true || stream.writableEnded === true) return
-  attempt('flushing a logger', () => {
-    stream.flushSync?.()
-    if (transports.has(stream)) stream.end?.() // blocks until the transport has closed
-  })
-}
-
-function attempt(what: string, work: () => unknown): void {
-  try {
-    work()
-  } catch (error) {
-    console.error(`Troupe: ${what} on a worker thread has failed: ${messageOf(error)}`)
+  /** Create it when the thread listens on the port by which it reports its end, and before it loads the user's modules. */
+  constructor() {
+    watchLoggers()
+    this.#publish()
+    process.on('newListener', event => event === 'exit' && this.#publish(true))
+    process.on('removeListener', event => event === 'exit' && this.#publish())
+    // Node.js itself emits `exit` on a worker that an exception ends.
+    process.on('uncaughtExceptionMonitor', () => {
+      if (process.listenerCount('uncaughtException') > 0 || process.hasUncaughtExceptionCaptureCallback()) return
+      process.removeAllListeners('exit')
+      flushLoggers()
+    })
   }
+
+  /** Calls `report` when the thread may be terminated, and then parks it if it has listeners. Never rejects. */
+  async end(report: () => void): Promise<void> {
+    await waitWhile(() => process.getActiveResourcesInfo?.().some(kind => WRITE_REQUEST.test(kind)) === true)
+    flushLoggers(() => isExitAnnounced() && this.#callListeners(0))
+    // Pino removes its own listener when its transports have closed.
+    await waitWhile(hasTransports)
+    await flushOutput()
+    if (this.#listeners().length > 0) await this.#closeConnections()
+    const state = Atomics.compareExchange(this.#words, 0, HAS_LISTENERS, PARKED)
+    report()
+    if (state === NO_LISTENERS) return
+    Atomics.wait(this.#words, 0, PARKED)
+    this.#onProcessExit()
+  }
+
+  #listeners(): ((code: number) => void)[] {
+    return process.listeners('exit').filter(listener => !this.#nodeListeners.has(listener))
+  }
+  #publish(hasListeners: boolean = this.#listeners().length > 0): void {
+    if (!hasListeners) return void Atomics.compareExchange(this.#words, 0, HAS_LISTENERS, NO_LISTENERS)
+    Atomics.compareExchange(this.#words, 0, NO_LISTENERS, HAS_LISTENERS)
+    if (this.#awaitsExit) return
+    this.#awaitsExit = true
+    void Promise.resolve(Atomics.waitAsync(this.#words, 0, HAS_LISTENERS).value).then(() => this.#onProcessExit())
+  }
+
+  #onProcessExit(): void {
+    const words = this.#words
+    Atomics.compareExchange(words, 0, EXITING, CALLING)
+    printDirectly()
+    flushLoggers(() => this.#callListeners(words[1]!))
+    this.#reportCalled()
+    Atomics.wait(words, 0, NO_LISTENERS) // No handler may run after the clean-up.
+  }
+  #callListeners(code: number): void {
+    const listeners = this.#listeners()
+    process.removeAllListeners('exit')
+    // In a listener, `process.exit()` ends this thread. The first thread must not wait for it then.
+    if (this.#words[0] === CALLING) process.once('exit', () => this.#reportCalled())
+    for (const listener of listeners) attempt("a listener of 'exit'", () => listener.call(process, code))
+  }
+  #reportCalled(): void {
+    Atomics.store(this.#words, 0, NO_LISTENERS)
+    Atomics.notify(this.#words, 0)
+  }
+
+  /** Closes ports, servers and sockets, as a termination would. Their other ends would wait for a parked thread for ever. */
+  async #closeConnections(): Promise<void> {
+    const { Server, Socket } = process.getBuiltinModule('node:net')
+    for (const port of [...openPorts, ...activeHandles()])
+      if (port instanceof MessagePort && !this.#ownPorts.has(port)) port.close()
+    // Ports close between two immediates. Sockets close at once, so that no client gets a turn in which to reconnect.
+    await setImmediate()
+    await setImmediate()
+    for (const handle of activeHandles()) {
+      if (handle instanceof Server) handle.close()
+      else if (handle instanceof Socket) handle.on('error', () => {}).destroy()
+    }
+  }
+}
+
+async function waitWhile(isBusy: () => boolean): Promise<void> {
+  const until = performance.now() + WRITES_TIMEOUT_MS
+  while (isBusy() && performance.now() < until) await sleep(1)
 }

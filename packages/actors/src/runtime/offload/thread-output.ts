@@ -5,6 +5,7 @@
 // before it handles a frame or the outcome of a run.
 //
 // Invariant: a chunk is written before all frames and chunks that follow from it, whichever threads they pass through.
+import { writeSync } from 'node:fs'
 import { setImmediate } from 'node:timers'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 
@@ -55,6 +56,30 @@ export function redirectOutput({ port, posted }: OutputAccess): void {
       unconfirmed = 0
       stream.emit('drain')
     })
+  }
+}
+
+/** On a worker thread: resolves when the first thread has taken what Node's own streams hold. */
+export async function flushOutput(): Promise<void> {
+  for (const stream of [process.stdout, process.stderr])
+    if (stream.writableLength > 0) await new Promise(done => stream.write('', done))
+}
+
+/** On a worker thread: writes to the file descriptors from now on. While the process exits, nobody reads the port. */
+export function printDirectly(): void {
+  for (const [index, name] of STREAMS.entries()) {
+    process[name].write = (chunk: Chunk['data'], encoding?: unknown) => {
+      const named = typeof encoding === 'string' ? (encoding as BufferEncoding) : undefined
+      const bytes = typeof chunk === 'string' ? Buffer.from(chunk, named) : chunk
+      for (let at = 0; at < bytes.length;) {
+        try {
+          at += writeSync(index + 1, bytes, at)
+        } catch (error) {
+          if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') return false
+        }
+      }
+      return true
+    }
   }
 }
 

@@ -187,7 +187,7 @@ export class NodePlatform implements ThreadPlatform {
   /** Starts the event loop that drives `core`, this thread's actor runtime. It wakes other threads through `ports`. */
   start(core: ServedThread, ports?: WakePorts): void {
     this.#core = core
-    if (ports !== undefined) this.offloading.post = ports
+    if (ports !== undefined) this.offloading.connect(ports)
     const remote = this.#remote
     const names = remote?.wireNames(core.threadIds, this.protocols, () => this.now())
     this.codec = new Codec(this.#shapes, systemSerializers, core, names)

@@ -7,7 +7,7 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MessageChannel, MessagePort, Worker } from 'node:worker_threads'
-import { activeHandles } from './private-apis.ts'
+import { activeHandles } from '../offload/private-apis.ts'
 
 /** An entry of `libuv` in a diagnostic report. That of the loop itself is active if anything keeps the loop alive. */
 interface ReportedHandle {

@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - The caller of `start` is notified once of an unexpected end, whatever the cause, even if the thread never started.
-// - Only a worker's `exit` event proves that it has ended.
+// - Only a worker's `exit` event proves that it has ended. A parked worker (thread-exit.ts) counts as exited.
 // - A native call cannot be interrupted, and the process cannot exit before it returns. The pool does not wait for a
 //   worker that is stuck in one.
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
@@ -97,7 +97,7 @@ export class ThreadPool {
       (error: unknown) => error,
     )
     const { worker } = host
-    if (worker !== undefined) this.#track(worker)
+    if (worker !== undefined) this.#track(host, worker)
     const over = ended.then(error => {
       void host.end()
       // `stop` has already removed a thread that was stopped on purpose.
@@ -107,9 +107,12 @@ export class ThreadPool {
     })
     this.#running.set(task.thread, { host, finished: over })
   }
-  #track(worker: Worker): void {
+  #track(host: TaskWorker, worker: Worker): void {
     const id = worker.threadId
-    const exit = new Promise<void>(done => worker.once('exit', () => done()))
+    const exit = new Promise<void>(done => {
+      worker.once('exit', () => done())
+      host.onParked = done
+    })
     this.#workers.set(id, { worker, exit })
     void exit.then(() => this.#workers.delete(id))
   }

@@ -1,7 +1,7 @@
 // Finds the HTTP servers of the process. Frameworks create theirs out of the application's reach.
 import { subscribe } from 'node:diagnostics_channel'
 import type { Server } from 'node:net'
-import { activeHandles, isUnreferenced } from '../../runtime/threads/private-apis.ts'
+import { activeHandles, isUnreferenced } from '../../runtime/offload/private-apis.ts'
 
 // Servers belong to the process, so its systems share these.
 const watched = new Set<Server>()
