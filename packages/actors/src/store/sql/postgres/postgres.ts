@@ -88,13 +88,7 @@ export class PostgresStore extends SqlQueries implements StateStore {
           now,
           EARLIEST_TIME,
         ]),
-      readAhead: (starts, limit) =>
-        pools.actor.result(
-          `select json_agg(to_json(array(select json_build_array(ctid, key, wake, ready) from ${s}.message
-            where grp = start->>'group' and wake >= (start->>'from')::bigint order by wake limit $2)) order by place) as result
-          from jsonb_array_elements($1) with ordinality as given(start, place)`,
-          [JSON.stringify(starts), limit],
-        ),
+      readAhead: (starts, limit) => pools.actor.result(readAhead(s), [JSON.stringify(starts), limit, starts.length]),
       change: changes =>
         pools.actor.result(session.isFormat1 ? changeWakesOfFormat1(s) : `call ${s}.change_wakes($1)`, [
           JSON.stringify(changes),
@@ -177,6 +171,16 @@ export async function readPage<T>(
   for (const row of rows) delete row['page_bytes']
   return { items: rows as T[], more }
 }
+
+/**
+ * The planner cannot see the inner limit, so it follows the index even if it expects few rows. The other limits keep its
+ * estimate below the cost from which it would compile the query (jit).
+ */
+const readAhead = (s: string): string => `select json_agg(to_json(array(
+    select json_build_array(address, key, wake, ready) from (select ctid as address, key, wake, ready from ${s}.message
+      where grp = start->>'group' and wake >= (start->>'from')::bigint order by wake limit (select $2::int)) as page
+    limit $2)) order by place) as result
+  from (select * from jsonb_array_elements($1) with ordinality limit $3) as given(start, place)`
 
 /** Format 1 lacks the procedure `change_wakes`. */
 const changeWakesOfFormat1 = (s: string): string => `with taken as (
