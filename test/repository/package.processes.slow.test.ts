@@ -71,7 +71,7 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
     const expected = ['package.json', 'LICENSE', 'README.md', 'dist/index.js', map, 'dist/index.d.ts']
     expect(files).toEqual(expect.arrayContaining(expected))
     const known =
-      /^(package\.json|LICENSE|README\.md|dist\/([\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt|(dashboard-page|template)\.json))$/
+      /^(package\.json|LICENSE|README\.md|dist\/(start-folder-preload\.cjs|[\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt|(dashboard-page|template)\.json))$/
     expect(files.filter(file => !known.test(file))).toEqual([])
     expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(108)
     expect(manifestOf(installed(name))).toMatchObject({ name, version, exports: publishConfig.exports })
