@@ -15,10 +15,6 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       why: 'Worker threads call their exit listeners when the process exits.',
     },
     {
-      tests: /offload\/abandoned.*a slow sink gets all/,
-      why: 'A write to a transferred stream waits for its sink, so the caller must read before the run ends.',
-    },
-    {
       tests: /overload\/shedding.*the proxy of a replicated actor refuses/,
       why: 'It passes by its one seed. The release fails it with 8 of 10 seeds.',
     },

@@ -21,12 +21,11 @@ test('run closes the arguments of a cancelled function that still returns', asyn
 
 test('a slow sink gets all that was written before the thread ended', async () => {
   const [closed, open] = [new TransformStream(), new TransformStream()]
-  const runs = Promise.allSettled([system.run(crash, closed.writable, true), system.run(crash, open.writable, false)])
+  await Promise.allSettled([system.run(crash, closed.writable, true), system.run(crash, open.writable, false)])
   expect(await Array.fromAsync(closed.readable)).toEqual(['a'])
   const reader = open.readable.getReader()
   expect((await reader.read()).value).toBe('a')
   await expect(reader.read()).rejects.toMatchObject({ code: 'thread-lost' })
-  await runs
 })
 
 test('output comes before the result, and before the progress of a function that never returns', async () => {

@@ -1,4 +1,5 @@
 // Streams and Blobs among the values of `run`.
+import { once } from 'node:events'
 import { openAsBlob } from 'node:fs'
 import { createSystem, type System, thread } from '@troupe/actors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -21,6 +22,14 @@ describe.each([0, 1])('from thread %i', n => {
 test('a WritableStream that run returns reports the error of its last write', async () => {
   const sink = await system.run(runs.openSink, 'b')
   await expect(ReadableStream.from('ab').pipeTo(sink)).rejects.toMatchObject({ code: 'ENOSPC' })
+})
+
+test('run resolves with a warning if its short output is read only afterwards', async () => {
+  const { readable, writable } = new TransformStream<string, string>()
+  const warned = once(process, 'warning')
+  await system.run(runs.pipe, ReadableStream.from('ab'), writable)
+  expect(await Array.fromAsync(readable)).toEqual(['a', 'b'])
+  expect(String(await warned)).toContain('Start to read before')
 })
 
 test('streams stay open after run returns, and carry a view without the rest of its buffer', async () => {

@@ -131,18 +131,15 @@ test('tells and piped work are finished first, but timers and goroutines are not
   expect(await linesOf(main)).toEqual(['stopping at 2010', 'stopping at 2010'])
 })
 
-test.each(['ctx.goAll([sleeper(800)])', 'new Promise(done => setTimeout(done, 800).unref())'])(
-  'allowExitOnIdle waits for a piped %s, but not for a piped receive beside it',
-  async work => {
-    const main = `export const batch = behavior(import.meta, { name: 'batch', state: () => 0, handlers: {
-        start(ctx) { ctx.pipe(ctx.channel().receive(), 'save'); ctx.pipe(${work}, 'save') },
+test('allowExitOnIdle waits for a piped goAll, but not for a piped receive beside it', async () => {
+  const main = `export const batch = behavior(import.meta, { name: 'batch', state: () => 0, handlers: {
+        start(ctx) { ctx.pipe(ctx.channel().receive(), 'save'); ctx.pipe(ctx.goAll([sleeper(800)]), 'save') },
         save: () => console.log('saved'),
       } })
       ${creating('threads: 0')}
       await (await system.spawn(batch)).ask.start()`
-    expect(await linesOf(main)).toEqual(['saved'])
-  },
-)
+  expect(await linesOf(main)).toEqual(['saved'])
+})
 
 test("the program's own beforeExit listener can still use a shared system", async () => {
   const main = `const actors = sharedSystem(import.meta, { threads: 0, allowExitOnIdle: true }, system => system.spawn(counter))

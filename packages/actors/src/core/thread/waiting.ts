@@ -77,15 +77,14 @@ export function hasUnfinishedMessages({ directory }: Core): boolean {
     if (status !== 'running' || mailbox?.count || openTurns(cell).length > 0) return true
     if (extra?.waits?.has(({ kind }) => kind === 'run') === true) return true
     if (extra?.transactions?.hasWork === true || (isGroupProxy(cell) && !isSettled(cell))) return true
-    if (extra?.pipes?.size && !mayAllAwaitChannels(extra.pipes.size, [...(extra.waits ?? [])])) return true
+    if (extra?.pipes?.size && !awaitsOnlyChannels([...(extra.waits ?? [])])) return true
   }
   return false
 }
 
-/** A piped receive may wait for ever, like an idle actor. A promise does not show its wait, so each wait excuses one pipe. */
-function mayAllAwaitChannels(pipes: number, waits: readonly WaitNode[]): boolean {
-  const onChannels = waits.filter(wait => operationsOf(wait).length > 0)
-  return onChannels.length >= pipes && !waits.some(({ kind }) => kind === 'group')
+/** A piped receive may wait for ever, like an idle actor. Its promise cannot be told from the actor's other pipes. */
+function awaitsOnlyChannels(waits: readonly WaitNode[]): boolean {
+  return waits.some(wait => operationsOf(wait).length > 0) && !waits.some(({ kind }) => kind === 'group')
 }
 
 /** True if any code on this thread waits for a channel. */

@@ -4,7 +4,7 @@
 // port of its own here, on which the sink answers each operation.
 //
 // Invariants:
-// - A write or a close settles when that of the sink has, and with its error.
+// - A write or a close settles when that of the sink has, and with its error, unless the sink seems to wait for a reader.
 // - A chunk that is a view is sent without the rest of its buffer.
 import { MessageChannel, MessagePort } from 'node:worker_threads'
 import { ThreadLost } from '../../core/errors.ts'
@@ -12,6 +12,14 @@ import { type Job, type JobOutcome, type PackedBytes, packedError, transferListO
 import { closeTransfers } from '../../core/offload/platform-objects.ts'
 import type { FrameCodec } from '../../core/platform.ts'
 import { copiedBytes, restoreView } from '../../core/values/transfer.ts'
+
+/**
+ * A TransformStream takes no chunk until somebody reads, and a program may read a short output only after the run. So if
+ * the first write takes this long, a few operations are confirmed without it.
+ */
+const FIRST_WRITE_MS = 2_000
+const MAX_EARLY_OPERATIONS = 8
+const CLOSED_EARLY = `run: a WritableStream has taken no chunk for ${FIRST_WRITE_MS} ms, so the call waits neither for it nor for its errors. Start to read before you await the call`
 
 /** Either side may send this. It ends the stream. */
 type Failure = { readonly kind: 'error'; readonly packed: PackedBytes }
@@ -65,11 +73,32 @@ function serveSink(writer: WritableStreamDefaultWriter, codec: FrameCodec): Mess
   const { port1: port, port2 } = new MessageChannel()
   const confirm = (): void => port.postMessage({ kind: 'done' } satisfies SinkReply)
   const fail = (error: unknown): void => sendFailure(port, error, codec)
+  let operations = 0
+  let hasWritten = false
+  /** The latest operation that was confirmed early. An abort would discard it. */
+  let early: Promise<unknown> | undefined
+  const abort = (error: unknown): void =>
+    void Promise.resolve(early)
+      .then(() => writer.abort(error))
+      .catch(fail)
   port.on('message', (request: SinkRequest) => {
-    if (request.kind === 'error') writer.abort(errorOf(request, codec)).catch(fail)
-    else (request.kind === 'write' ? writer.write(request.chunk) : writer.close()).then(confirm, fail)
+    if (request.kind === 'error') return abort(errorOf(request, codec))
+    const done = request.kind === 'write' ? writer.write(request.chunk) : writer.close()
+    let isConfirmed = false
+    const confirmEarly = (): void => {
+      if (hasWritten) return
+      if (request.kind === 'close') process.emitWarning(CLOSED_EARLY, 'TroupeWarning')
+      ;[early, isConfirmed] = [done, true]
+      confirm()
+    }
+    if (++operations === 1 && request.kind === 'write') setTimeout(confirmEarly, FIRST_WRITE_MS).unref()
+    else if (early !== undefined && operations <= MAX_EARLY_OPERATIONS) confirmEarly()
+    done.then(() => {
+      hasWritten = true
+      if (!isConfirmed) confirm()
+    }, fail)
   })
-  port.once('close', () => void writer.abort(lostError()).catch(fail))
+  port.once('close', () => abort(lostError()))
   port.unref()
   track(port)
   writer.closed.catch(fail)
