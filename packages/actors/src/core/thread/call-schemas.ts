@@ -160,7 +160,7 @@ const channelState: CallSchema = {
     departures: {
       fields: { strayEnds: 'whole', departedSides: 'whole', survivingSides: 'whole', doubtedSides: optional('whole') },
     },
-    ...{ lostSides: 'whole', isShared: 'flag', stream: 'any' },
+    ...{ lostSides: 'whole', isShared: 'flag', stream: 'any', loans: optional(list(items('thread', 'whole'))) },
   },
 }
 /** The schemas of a channel that a leaving node hands over (core/channels/handover.ts): its key, values and state. */
