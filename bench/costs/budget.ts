@@ -1,6 +1,6 @@
 // What each operation may cost. Lower a record with each gain. Raise one only in a commit that says what the rise buys.
 
-export const MEASURES = ['calls', 'roundTrips', 'statements', 'commits', 'syncs', 'logBytes'] as const
+export const MEASURES = ['calls', 'frames', 'roundTrips', 'statements', 'commits', 'syncs', 'logBytes'] as const
 export type Measure = (typeof MEASURES)[number]
 /** The work of one operation. A missing measure is zero. */
 export type Cost = { [M in Measure]?: number }
@@ -20,6 +20,7 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   pool: { calls: 165.5, margin: 0.05 },
   run: { calls: 152, margin: 0.05 },
   'thread-channel': { calls: 82.4, margin: 0.03 },
+  'fan-out': { calls: 100, frames: 0.032, margin: 0.1 },
   'thread-spawn': { calls: 503, margin: 0.02 },
   move: { calls: 2060, margin: 0.06 },
   put: { calls: 7500, syncs: 3.1, margin: 0.1 },

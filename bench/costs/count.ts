@@ -18,6 +18,8 @@ export interface Count {
 
 const PASSES = 5
 const LISTED_FUNCTIONS = 60
+/** The method of `Outbound` that posts each frame of a channel. */
+const POSTS_FRAME = 'channel'
 
 // With one core, threads do not spin while they wait for each other, which would count as work.
 os.availableParallelism = () => 1
@@ -31,7 +33,7 @@ syncBuiltinESMExports()
 const { OPERATIONS, systemFor } = await import('./operations.ts')
 
 const operation = OPERATIONS[process.argv[2]!]!
-const { count, threads = 0, usesDatabase, usesRun } = operation
+const { count, threads = 0, usesDatabase, usesRun, countsFrames } = operation
 const system = await systemFor(operation)
 const pass = await operation.prepare(system, process.argv[3]!)
 const database = usesDatabase ? await DatabaseMeter.open(await postgresUrl()) : undefined
@@ -39,12 +41,16 @@ const meters = await Promise.all(
   Array.from({ length: threads + 1 }, (_, n) => system.spawn(callMeter, undefined, { on: thread(n) })),
 )
 
+let frames = 0
 async function readCalls(): Promise<Map<string, number>> {
   const byFunction = new Map<string, number>()
   const reads = [...meters.map(meter => meter.ask.read()), ...(usesRun ? [system.run(runMeter)] : [])]
-  for (const json of await Promise.all(reads))
-    for (const [name, calls] of JSON.parse(json) as Count['functions'])
+  for (const [meter, json] of (await Promise.all(reads)).entries()) {
+    for (const [name, calls] of JSON.parse(json) as Count['functions']) {
       byFunction.set(name, (byFunction.get(name) ?? 0) + calls)
+      if (countsFrames && meter > 0 && name === POSTS_FRAME) frames += calls
+    }
+  }
   return byFunction
 }
 
@@ -53,11 +59,12 @@ let byFunction = new Map<string, number>()
 for (let n = 0; n < PASSES; n++) {
   await database?.reset()
   await readCalls()
-  syncs = 0
+  syncs = frames = 0
   await pass()
   byFunction = await readCalls()
   const calls = byFunction.values().reduce((sum, each) => sum + each)
-  if (n > 0) passes.push({ calls, syncs, ...(await database?.read()) }) // the first pass fills caches
+  if (countsFrames && frames === 0) throw new Error(`no function '${POSTS_FRAME}' has posted a frame`)
+  if (n > 0) passes.push({ calls, frames, syncs, ...(await database?.read()) }) // the first pass fills caches
 }
 
 const cost: Cost = {}

@@ -13,6 +13,7 @@ import { SERVER_SETTINGS } from './database-meter.ts'
 const TIMEOUT_MS = 300_000
 const HEADINGS: Record<Measure, string> = {
   calls: 'calls',
+  frames: 'frames',
   roundTrips: 'round trips',
   statements: 'statements',
   commits: 'commits',

@@ -5,7 +5,7 @@ import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { postgresUrl } from '../peers/postgres.ts'
 import { limitedRun } from '../peers/troupe-jobs.actors.ts'
-import { consume, counter, dictionary, increment, once, parent, produce } from './actors.ts'
+import { consume, consumeAhead, counter, dictionary, increment, once, parent, produce } from './actors.ts'
 
 type Pass = () => Promise<unknown>
 
@@ -15,6 +15,8 @@ export interface Operation {
   readonly threads?: number
   readonly usesDatabase?: boolean
   readonly usesRun?: boolean
+  /** True to count the channel frames that the worker threads send. */
+  readonly countsFrames?: boolean
   prepare(system: System, folder: string): Pass | Promise<Pass>
 }
 
@@ -108,6 +110,18 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     prepare: system => repeated(50, () => together(100, n => system.run(increment, n))),
   },
   'thread-channel': channelTo(1),
+  'fan-out': {
+    count: 40_000,
+    threads: 2,
+    countsFrames: true,
+    prepare: system => async () => {
+      const { sender, receiver } = system.channel<number>({ capacity: 1024 })
+      const sums = [1, 2].map(n => system.go(consumeAhead(receiver), { on: thread(n) }).done)
+      await system.go(produce(sender, 40_000), { on: thread(0) }).done
+      sender.close()
+      if ((await sums[0]!) + (await sums[1]!) !== 40_000) throw new Error('the channel has lost values')
+    },
+  },
   'thread-spawn': {
     count: 2000,
     threads: 2,

@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, programs, V0_4_0, V0_5_0 } from './releases.ts'
+import { checkOut, missing, programs, V0_4_0, V0_5_0, V0_6_0 } from './releases.ts'
 
 const CASES = [
   { a: 'new', b: 'new', to: 'b' },
@@ -53,4 +53,23 @@ test.for(CASES)('a channel outlives the leave, or its loss is reported: %j', asy
   // A frame that a node cannot read ends its link, with a warning. An old node may only warn of its own tries.
   for (const { stderr } of cluster.members)
     expect(stderr.replace(/.*trySelect cannot reach a channel.*\n/g, '')).toBe('')
+})
+
+test('a loop with prefetch reads on when the home moves to a node of 0.6.0', async ({ skip }) => {
+  const why = await missing()
+  if (why !== undefined) skip(why)
+  const cluster = new MixedCluster()
+  onTestFinished(() => cluster.end())
+  const earlier = await checkOut(join(cluster.folder, 'old'), V0_6_0)
+  for (const name of ['a', 'b', 'c'])
+    await (await cluster.start(name, name === 'b' ? earlier : programs)).do('loadChannels')
+  const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')]
+  await a.do('makeInbox')
+  await a.do('moveInbox', 'b')
+  await b.do('readInbox') // the home goes to its first receiver
+  await b.do('offerByActor', [1, 2, 3, 4])
+  expect(await c.do('readAhead')).toBe(1)
+  await a.do('leave', 6_000)
+  for (const value of [2, 3, 4]) expect(await c.do('readAhead')).toBe(value)
+  for (const { stderr } of cluster.members) expect(stderr).toBe('')
 })

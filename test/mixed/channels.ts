@@ -23,6 +23,7 @@ export const reader = behavior(import.meta, {
   started: ctx => void (ctx.state.inbox ??= ctx.channel<number>({ capacity: CAPACITY })),
   handlers: {
     inbox: ctx => ctx.state.inbox!.sender,
+    receiver: ctx => ctx.state.inbox!.receiver,
     offer: (ctx, values: number[]) => sendAll(ctx.state.inbox!, values),
     /** Returns all that the inbox has, or the code of the error. */
     async read(ctx) {
@@ -56,3 +57,10 @@ export const offer = (values: number[]): Promise<unknown[]> => sendAll(inbox, va
 export const offerByActor = async (system: System, values: number[]): Promise<unknown[]> =>
   await (await find(system)).ask.offer(values)
 export const readInbox = async (system: System): Promise<unknown> => await (await find(system)).ask.read()
+
+let values: AsyncIterator<number> | undefined
+/** Takes the inbox's next value, in one loop with `prefetch`. Only this release can call it. */
+export async function readAhead(system: System): Promise<unknown> {
+  values ??= (await (await find(system)).ask.receiver()).values({ prefetch: 2 })[Symbol.asyncIterator]()
+  return (await values.next()).value
+}

@@ -130,7 +130,7 @@ const actors: Entry = {
     },
     {
       title: 'Channels and select',
-      whole: ['Channel', 'ChannelOptions', 'WaitOptions', 'select'],
+      whole: ['Channel', 'ChannelOptions', 'WaitOptions', 'ValuesOptions', 'select'],
       rows: ['trySelect', 'after', 'settled', 'Sender', 'Receiver', 'Produced', 'Received', 'Case', 'Won'],
     },
     {

@@ -3,6 +3,7 @@
 // A channel has Go's semantics, on whichever threads its ends are. `send` waits while it is full, and `receive` while
 // it is empty. With capacity 0 the two rendezvous. Values are copied, as in messages. An end can be sent anywhere, also
 // over a channel.
+import type { ValuesOptions } from '../core/channels/prefetch.ts'
 import type { WaitOptions } from '../core/channels/wait-options.ts'
 import type { Moved } from './transfer.ts'
 import type { Case } from './select.ts'
@@ -30,6 +31,11 @@ export interface Receiver<T> extends AsyncIterable<T> {
   tryReceive(): Received<T> | undefined
   /** Returns a case for `select` that receives the next value from this channel. */
   receiving(): Case<Received<T>>
+  /**
+   * The channel's values, for a `for await` loop with options. With `prefetch`, the loop needs no round trip to another
+   * thread for each value. When it ends early or is stopped, the values that it has not used return to the channel.
+   */
+  values(options?: ValuesOptions): AsyncIterable<T>
 }
 
 /**

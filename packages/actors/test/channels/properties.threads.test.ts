@@ -44,6 +44,7 @@ function plans({ most, waits }: { most: number; waits: number }): fc.Arbitrary<P
       { weight: 4, arbitrary: record({ select: someReal(operation, at) }) },
       record({ select: fc.array(operation, { maxLength: 4 }), within: fc.nat({ max: waits }) }),
       record({ try: fc.array(operation, { maxLength: 4 }) }),
+      record({ loop: at, prefetch: fc.integer({ min: 1, max: 6 }), pause: fc.nat({ max: 2 }) }),
       record({ sleep: fc.nat({ max: 3 }) }),
     )
     const script = record({ on, steps: fc.array(step, { minLength: 1, maxLength: most }) })

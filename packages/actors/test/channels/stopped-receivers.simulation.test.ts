@@ -4,11 +4,12 @@ import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 import { type Cores, onCores } from './cores.ts'
 
-type How = 'receive' | 'for await' | 'select'
+type How = 'receive' | 'for await' | 'prefetch' | 'select'
 let received: number[] = []
 
 async function read(jobs: Receiver<number>, how: How): Promise<void> {
   if (how === 'for await') for await (const job of jobs) received.push(job)
+  if (how === 'prefetch') for await (const job of jobs.values({ prefetch: 8 })) received.push(job)
   for (;;) {
     const got = await (how === 'select' ? select({ job: jobs.receiving() }) : jobs.receive())
     if (got.done) return
@@ -53,7 +54,7 @@ async function forSeeds(run: (cluster: SimulatedNodes) => Promise<void>): Promis
 }
 
 describe.each(Object.entries(PLACES))('a receiver on %s', (_, on) => {
-  describe.each(['receive', 'for await', 'select'] as const)('in %s', how => {
+  describe.each(['receive', 'for await', 'prefetch', 'select'] as const)('in %s', how => {
     test.each(['task.stop()', 'a restart'])('loses no value to %s, and the order is kept', end =>
       forSeeds(async cluster => {
         const a = cluster.system('a')

@@ -309,7 +309,7 @@ export class Channels {
         return this.#waitOn(key, ticket)?.accepted()
       case frame.VALUE: {
         const wait = this.#waitOn(key, ticket)
-        return wait === undefined ? this.#putBack(key, value) : wait.deliver(value)
+        return wait === undefined ? this.putBack(key, value) : wait.deliver(value, seq === frame.PREFETCHED)
       }
       case frame.ENDED:
         return this.#waitOn(key, ticket)?.ended()
@@ -339,8 +339,8 @@ export class Channels {
     else if (op === frame.REVOKE) proxy.revoked()
     else if (op === frame.CLOSED) proxy.closed = true
   }
-  /** Returns a value to its channel, because its receiver was stopped while it was on its way. */
-  #putBack(key: ChannelKey, value: HeldValue): void {
+  /** Returns a value to its channel, because its receiver was stopped before it could take it. */
+  putBack(key: ChannelKey, value: HeldValue): void {
     const { chan, proxy } = this.entries.get(key) ?? {}
     if (chan?.home !== undefined) return chan.home.putBack(retain(value))
     if (proxy?.putBack(value) === true) return

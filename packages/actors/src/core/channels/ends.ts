@@ -11,6 +11,7 @@ import type { ChannelDescriptor } from './entries.ts'
 import { BOTH_SIDES, RECEIVES, SENDS } from './sides.ts'
 import { channelOfEnd, Holders } from './holders.ts'
 import { performWithin } from './limited-wait.ts'
+import { type Prefetcher, prefetcherOf, type ValuesOptions } from './prefetch.ts'
 import { cancelProducer } from './stream.ts'
 import { limitsWait, type WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'
@@ -120,6 +121,9 @@ export class Receiver extends End {
   cancel(): void {
     cancelProducer(this.chan)
   }
+  values(options: ValuesOptions = {}): AsyncIterable<unknown> {
+    return new Values(this.chan, this.owner, prefetcherOf(this.chan, this.owner, options))
+  }
   [Symbol.asyncIterator](): AsyncIterator<unknown> {
     return new Values(this.chan, this.owner)
   }
@@ -132,13 +136,18 @@ export class Receiver extends End {
 class Values implements AsyncIterator<unknown> {
   readonly #chan: Chan
   readonly #owner: Cell | undefined
-  constructor(chan: Chan, owner: Cell | undefined) {
+  readonly #prefetcher: Prefetcher | undefined
+  constructor(chan: Chan, owner: Cell | undefined, prefetcher?: Prefetcher) {
     this.#chan = chan
     this.#owner = owner
+    this.#prefetcher = prefetcher
+  }
+  [Symbol.asyncIterator](): this {
+    return this
   }
   next(): Promise<IteratorResult<unknown>> {
     const chan = this.#chan
-    const next = chan.receive(this.#owner, true) as Promise<IteratorResult<unknown>>
+    const next = (this.#prefetcher?.next() ?? chan.receive(this.#owner, true)) as Promise<IteratorResult<unknown>>
     // The loop of a stopped reader ends by a rejection, without calling `return`.
     if (chan.stream?.isProduced === true) this.#cancelIfRejected(next)
     return next
@@ -147,6 +156,7 @@ class Values implements AsyncIterator<unknown> {
     next.catch(() => cancelProducer(this.#chan))
   }
   async return(value?: unknown): Promise<IteratorResult<unknown>> {
+    this.#prefetcher?.giveBack()
     cancelProducer(this.#chan)
     return { done: true, value }
   }
@@ -178,6 +188,9 @@ export class Channel extends Sender {
   }
   receiving(): ChannelCase {
     return new ChannelCase(this.chan, this.owner, false, undefined)
+  }
+  values(options: ValuesOptions = {}): AsyncIterable<unknown> {
+    return new Values(this.chan, this.owner, prefetcherOf(this.chan, this.owner, options))
   }
   [Symbol.asyncIterator](): AsyncIterator<unknown> {
     return new Values(this.chan, this.owner)

@@ -225,7 +225,7 @@ async function offer(core: ChannelThread, { values, ...state }: ChannelState, ta
     return [new Sealed(new Uint8Array(bytes.subarray(start, end))), value[1]]
   }
   const key = keyToWire(state.key)
-  const { key: _, ...rest } = convert(state, (thread: number) => new ThreadNumber(thread), seal)
+  const { key: _, loans, ...rest } = convert(state, (thread: number) => new ThreadNumber(thread), seal)
   for (const to of targets) {
     try {
       const parts = partsOf(values)
@@ -237,7 +237,8 @@ async function offer(core: ChannelThread, { values, ...state }: ChannelState, ta
       const peers = hasFeature(core, to, 'drainedChannels')
         ? rest.peers
         : rest.peers.map(([thread, early, { isIdle: _isIdle, ...fields }]) => [thread, early, fields])
-      await core.calls.ask(to, 'takeChannel', [key, last.map(seal), { ...rest, departures, peers }])
+      const wire = { ...rest, departures, peers, ...(loans && hasFeature(core, to, 'prefetch') && { loans }) }
+      await core.calls.ask(to, 'takeChannel', [key, last.map(seal), wire])
       return to
     } catch (error) {
       if (!(error instanceof NodeRefused || (isLoss(error) && core.peers.hasEnded(to)))) throw error
@@ -279,6 +280,7 @@ function convert(
     ])
   return {
     ...state,
+    ...(state.loans && { loans: state.loans.map(([id, ticket]) => [thread(id as never), ticket]) }),
     formers: state.formers.map(id => thread(id as never)),
     senders: waiters(state.senders),
     receivers: waiters(state.receivers),

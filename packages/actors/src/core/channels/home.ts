@@ -12,6 +12,7 @@ import { RingQueue } from '../turns/ring-queue.ts'
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { goneError } from './errors.ts'
 import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
+import { type Loan, stopPrefetches } from './loans.ts'
 import type { ChannelPeers } from './peers.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Room } from './room.ts'
@@ -41,12 +42,14 @@ export class Home {
   readonly buffer = new RingQueue<HeldValue>(0)
   readonly senders = new WaitQueue()
   readonly receivers = new WaitQueue()
-  /** In 'closing', new sends are refused, but values for buffer space reserved by other threads may still arrive. */
+  /** In 'closing', new sends are refused, but values may still arrive: for reserved buffer space, or from `loans`. */
   state: 'open' | 'closing' | 'closed' = 'open'
   /** The buffer slots reserved for senders on other threads (their credit), which lets them send without waiting. */
   granted = 0
   /** The other threads that hold an end of the channel; undefined if there are none. */
   peers: ChannelPeers | undefined = undefined
+  /** The loops with `prefetch` that may give values back; undefined if there are none. */
+  loans: Loan[] | undefined = undefined
   /** Set while there are peers, if the channel has a buffer that makes senders wait. */
   room: Room | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
@@ -59,7 +62,7 @@ export class Home {
   awaitedFlags = 0
   /** While this is positive, receivers get neither values nor the end, since an earlier value is on its way back. */
   pauses = 0
-  /** How many values have returned during the current pause. */
+  /** How many values at the front of the buffer have returned since the latest pause began. */
   #returned = 0
   #hasEndedReceiver = false
   #isRetryScheduled = false
@@ -158,6 +161,7 @@ export class Home {
     if (this.pauses > 0 && !(isPoll && buffer.count > 0)) return NOTHING
     if (buffer.count > 0) {
       const value = buffer.shift()
+      if (this.#returned > 0) this.#returned--
       if (this.senders.first !== undefined) this.#admit()
       this.peers?.grantCredit()
       this.room?.publish()
@@ -178,9 +182,9 @@ export class Home {
   /** Takes back the value of a stopped receiver, ahead of later values, even if the channel is full or closed. */
   putBack(value: HeldValue): void {
     const { buffer, core, chan } = this
-    if (this.#hasEndedReceiver || this.peers!.hasSentEnd) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
-    buffer.insert(this.pauses > 0 ? Math.min(this.#returned++, buffer.count) : 0, value)
-    if (this.state === 'closed') this.peers!.retractEnd()
+    if (this.#hasEndedReceiver || this.peers?.hasSentEnd) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
+    buffer.insert(this.overflow === 'wait' ? this.#returned++ : 0, value)
+    if (this.state === 'closed') this.peers?.retractEnd()
     this.settle()
     if (this.overflow !== 'dropOldest' || buffer.count <= this.capacity) return
     discard(core, buffer.shift())
@@ -215,6 +219,7 @@ export class Home {
         if (receiver === undefined) break
         madeProgress = true
         const value = buffer.shift()
+        if (this.#returned > 0) this.#returned--
         if (this.senders.first === undefined) this.room?.publish()
         receiver.deliver(value)
       }
@@ -366,7 +371,8 @@ export class Home {
     this.settle()
   }
   #finishClosing(): void {
-    if (this.state !== 'closing' || this.granted > 0 || this.room?.awaitsValues === true) return
+    if (this.state !== 'closing' || this.granted > 0 || this.loans !== undefined || this.room?.awaitsValues === true)
+      return
     this.state = 'closed'
     this.#endWaiters()
     if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
@@ -375,7 +381,8 @@ export class Home {
   /** Ends the waiting senders of a closed channel, and the waiting receivers once it is drained. */
   #endWaiters(): void {
     for (let sender = this.#take(this.senders); sender !== undefined; sender = this.#take(this.senders)) sender.ended()
-    if (this.state !== 'closed' || this.buffer.count > 0) return
+    if (this.buffer.count > 0) return
+    if (this.state !== 'closed') return stopPrefetches(this)
     for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers)) {
       this.#hasEndedReceiver = true
       waiter.ended()

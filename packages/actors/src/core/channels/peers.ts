@@ -13,6 +13,7 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
 import type { ChannelEntry } from './entries.ts'
 import type { Home } from './home.ts'
+import { endLoans, hasLoan, openLoan } from './loans.ts'
 import { takesChannels } from './lookup.ts'
 import { writeOffTries } from './loss.ts'
 import { checkSides, departed, endArrived } from './sides.ts'
@@ -45,6 +46,8 @@ export class ChannelPeer {
   sent = false
   received = false
   sends = 0
+  /** From PREFETCH until the RECEIVE behind it: how many values that one takes. */
+  prefetch = 0
   /** True from IDLE until the thread gets another end. Meanwhile, its unused ends give it no role (sides.ts). */
   isIdle = false
   /** True if the peer goes by reports of room (room.ts). `tries` counts the values that it has sent so. */
@@ -244,6 +247,17 @@ export class ChannelPeers {
     if (home.senders.first !== undefined) home.chan.stream?.senderWaits()
     this.#noteSender(peer)
   }
+  #applyReceive(peer: ChannelPeer, message: ChannelFrame): void {
+    const { home } = this
+    const { thread, prefetch } = peer
+    peer.prefetch = 0
+    peer.received = true
+    home.noReceiver = undefined
+    this.placement.received(thread)
+    if (message.op === frame.REFILL) this.waiters.get(thread, message.ticket)?.refill()
+    else if (prefetch === 0 || !openLoan(home, thread, message.ticket, prefetch)) this.#wait(message, undefined, false)
+    this.#considerMove()
+  }
   #applyRequest(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
     const { home } = this
     const { channels } = home.core
@@ -255,13 +269,14 @@ export class ChannelPeers {
       case frame.SEND:
         return this.#applySend(peer, message, value)
       case frame.RECEIVE:
-        peer.received = true
-        home.noReceiver = undefined
-        this.placement.received(peer.thread)
-        this.#wait(message, undefined, false)
-        return this.#considerMove()
+      case frame.REFILL:
+        return this.#applyReceive(peer, message)
+      case frame.PREFETCH:
+        if (peer.thread !== home.core.platform.thread) peer.prefetch = message.ticket
+        return
       case frame.WITHDRAW:
-        return this.waiters.withdraw(peer.thread, message.ticket)
+        this.waiters.withdraw(peer.thread, message.ticket)
+        return endLoans(home, peer.thread, message.ticket)
       case frame.ABANDON:
         return this.#awaitReturn(peer, message.ticket)
       case frame.CLOSE:
@@ -311,7 +326,8 @@ export class ChannelPeers {
   /** Pauses the receivers if a stopped one has been served. Its thread answers the REVOKE behind that value. */
   #awaitReturn(peer: ChannelPeer, ticket: number): void {
     const { home } = this
-    if (this.waiters.has(peer.thread, ticket) || peer === this.formerProxy || home.overflow !== 'wait') return
+    const isServed = this.waiters.get(peer.thread, ticket) === undefined || hasLoan(home, peer.thread, ticket)
+    if (!isServed || peer === this.formerProxy || home.overflow !== 'wait') return
     peer.resumeReceivers.push(home.pauseReceivers())
     home.core.channels.sendToPeer(peer.thread, this.entry.key, frame.REVOKE, 0, 0, peer.incarnation)
   }
@@ -483,6 +499,7 @@ export class ChannelPeers {
     if (this.#last === peer) this.#last = undefined
     this.placement.settled(peer.thread)
     if (lost) this.waiters.leave(peer.thread)
+    if (peer.thread !== home.core.platform.thread) endLoans(home, peer.thread)
     if (peer.credit > 0 || peer.revoking) home.reclaim(peer.credit)
     this.discardOutOfOrder(peer)
     this.changed()

@@ -152,6 +152,17 @@ export class Proxy extends TimerNode {
   withdraw(ticket: number): void {
     this.#post(frame.WITHDRAW, ticket)
   }
+  get canPrefetch(): boolean {
+    if (this.#isBroken || this.readiness?.isDrained === true || this.core.channels.closed !== undefined) return false
+    return hasFeature(this.core, this.entry.homeThread, 'prefetch')
+  }
+  /** Lets the home answer the receive that enters next with up to `count` values. */
+  prefetch(count: number): void {
+    this.#post(frame.PREFETCH, count)
+  }
+  refill(ticket: number): void {
+    this.#post(frame.REFILL, ticket)
+  }
   /** Announces that the receiver with this ticket was stopped, so that the home waits for a value that it has sent. */
   abandon(ticket: number): void {
     if (this.#postIfSupported(frame.ABANDON, ticket)) this.#hasAbandoned = true

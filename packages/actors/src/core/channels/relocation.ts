@@ -8,6 +8,7 @@ import { type PackedError, packError, unpackError } from '../errors.ts'
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { ChannelFrame, type ChannelFrameData, type ChannelKey } from '../frames/channel-frame.ts'
 import { Home } from './home.ts'
+import { type Loan, stopPrefetches } from './loans.ts'
 import { ChannelPeer, ChannelPeers } from './peers.ts'
 import { HomePlacement } from './placement.ts'
 import type { ChannelEntry } from './entries.ts'
@@ -70,6 +71,7 @@ export interface ChannelState {
   /** Within a process: `known` and `isInexact` of the home's Room, if it has a gauge. */
   readonly knownSlots?: number
   readonly isInexact?: boolean
+  readonly loans?: readonly Loan[]
   readonly isShared?: boolean
   readonly stream?: StreamStatus
 }
@@ -118,6 +120,7 @@ export function ship(
   const { senders, receivers, state } = home
   const { dropped, strayEnds, departedSides, survivingSides, doubtedSides } = home.peers!
   const here = home.core.platform.thread
+  stopPrefetches(home)
   const roles = { sent: home.sent > 0, received: home.received > 0 }
   if (proxy !== undefined)
     peers.unshift(packPeer(home.core, Object.assign(new ChannelPeer(here, proxy.incarnation, 0), roles), []))
@@ -136,6 +139,7 @@ export function ship(
     dropped: Array.from(dropped, text => text.split(' ').map(Number) as [number, number]),
     departures: { strayEnds, departedSides, survivingSides, doubtedSides },
     ...(isWithinNode && { errors: [home.noSender, home.noReceiver].map(error => error && packError(error)) }),
+    ...(home.loans && { loans: home.loans }),
     isShared: home.chan.isShared === true,
     ...(isWithinNode && home.room?.gauge && { knownSlots: home.room.known, isInexact: home.room.isInexact }),
     ...(home.chan.stream && { stream: home.chan.stream.status }),
@@ -188,6 +192,7 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   const here = core.platform.thread
   const home = new Home(chan)
   home.state = shipped.state
+  home.loans = shipped.loans?.slice()
   ;[home.noSender, home.noReceiver] = shipped.errors?.map(error => error && (unpackError(error) as Error)) ?? []
   chan.isShared = shipped.isShared === true
   for (const value of shipped.values) home.buffer.push(unpackValue(value))

@@ -51,6 +51,9 @@ export class RemoteWaiter extends Waiter {
     discard(this.home.core, this.value)
     this.tell(frame.FAILED, packError(error))
   }
+  /** These two concern only a receiver with `prefetch` (loans.ts). */
+  refill(): void {}
+  stopPrefetch(): void {}
   protected tell(op: number, value?: HeldValue): void {
     const { chan, core } = this.home
     core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, 0, 0, value)
@@ -71,8 +74,8 @@ export class RemoteWaiters {
   add(waiter: RemoteWaiter): void {
     this.#all.set(key(waiter.thread, waiter.ticket), waiter)
   }
-  has(thread: number, ticket: number): boolean {
-    return this.#all.has(key(thread, ticket))
+  get(thread: number, ticket: number): RemoteWaiter | undefined {
+    return this.#all.get(key(thread, ticket))
   }
   delete(waiter: RemoteWaiter): void {
     this.#all.delete(key(waiter.thread, waiter.ticket))
@@ -93,13 +96,14 @@ export class RemoteWaiters {
   /** Removes a waiter whose thread has cancelled the wait. */
   withdraw(thread: number, ticket: number): void {
     const waiter = this.#all.get(key(thread, ticket))
-    if (waiter !== undefined) this.#drop(waiter) // if it is gone, its result was sent before the cancellation arrived
+    if (waiter !== undefined) this.drop(waiter) // if it is gone, its result was sent before the cancellation arrived
   }
   /** Removes all waiters of a thread. */
   leave(thread: number): void {
-    for (const waiter of [...this.#all.values()]) if (waiter.thread === thread) this.#drop(waiter)
+    for (const waiter of [...this.#all.values()]) if (waiter.thread === thread) this.drop(waiter)
   }
-  #drop(waiter: RemoteWaiter): void {
+  drop(waiter: RemoteWaiter): void {
+    this.delete(waiter)
     waiter.queue?.remove(waiter)
     discard(this.#core, waiter.value)
   }

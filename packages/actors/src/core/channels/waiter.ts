@@ -183,7 +183,7 @@ export class Wait extends Waiter implements WaitNode {
     return this.selection
   }
 
-  deliver(value: HeldValue): void {
+  deliver(value: HeldValue, _isPrefetched?: boolean): void {
     const { chan, selection, owner } = this
     this.leave()
     let result: { value: unknown; done: undefined }

@@ -90,6 +90,10 @@ export const PUT_BY_REPORT: number = variantOf(PUT, 2)
 export const PUT_BACK: number = variantOf(PUT, 3)
 /** Precedes the WITHDRAW of a stopped receiver. If the home has sent VALUE for this ticket, PUT_BACK will follow. */
 export const ABANDON: number = variantOf(WITHDRAW)
+/** The RECEIVE right behind this frame takes up to `ticket` values (core/channels/loans.ts). Older homes ignore it. */
+export const PREFETCH: number = variantOf(BUSY)
+/** The loop with this ticket has used half of its `prefetch`. */
+export const REFILL: number = variantOf(HELD)
 /** Like CLOSE, but it is no mistake if the channel is closed already. */
 export const CLOSE_IF_OPEN: number = variantOf(CLOSE)
 /** Asks for READY. ticket: the number of the probe, from 1. A home of release 9 does not answer. */
@@ -112,20 +116,23 @@ export function wireTicketOf({ op, ticket }: ChannelFrame): number {
   if (op === PUT_BY_REPORT) return 2
   if (op === PUT_BACK) return 3
   if (op === IDLE) return -2
-  if (op === CLOSE_IF_OPEN || op === ABANDON) return ~ticket
+  if (op === CLOSE_IF_OPEN || op === ABANDON || op === PREFETCH || op === REFILL) return ~ticket
   return op === PROBE || op === DEPART ? ticket : -1
 }
 function readVariant(frame: ChannelFrame): void {
   const { op, ticket } = frame
   if (op === PUT) frame.op = ticket === 1 ? PUT_BY_GAUGE : ticket === 3 ? PUT_BACK : PUT_BY_REPORT
-  else if (op === WITHDRAW) [frame.op, frame.ticket] = [ABANDON, ~ticket]
   else if (op === WANT) frame.op = ticket === -1 ? WATCH_ROOM : ticket === -2 ? IDLE : PROBE
   else if (op === BYE) frame.op = DEPART
   else if (op === SWITCHED) frame.op = FLUSH
   else if (op === SETTLED) frame.op = FLUSHED
   else if (op === FAILED) frame.op = NOTICE
-  else if (op === CLOSE) [frame.op, frame.ticket] = [CLOSE_IF_OPEN, ~ticket]
+  else if (op === CLOSE || op === WITHDRAW || op === BUSY || op === HELD)
+    [frame.op, frame.ticket] = [variantOf(op), ~ticket]
 }
+
+/** The `seq` of a VALUE that does not complete its operation, since more values may follow. */
+export const PREFETCHED = 1
 
 /**
  * Replaces the value of a claim that has come from another node. A home never writes to the word that such a claim

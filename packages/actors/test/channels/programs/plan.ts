@@ -25,6 +25,7 @@ export type Step =
   | { readonly receive: number }
   | { readonly select: readonly Operation[]; readonly within?: number }
   | { readonly try: readonly Operation[] }
+  | { readonly loop: number; readonly prefetch: number; readonly pause: number }
   | { readonly sleep: number }
 /** A time, in ms, and a thread. */
 interface Moment {
@@ -55,6 +56,13 @@ class Actions {
 
   async do(ctx: GoContext, step: Step): Promise<void> {
     if ('sleep' in step) return await ctx.sleep(step.sleep)
+    if ('loop' in step) {
+      for await (const value of this.#channels[step.loop]!.values({ prefetch: step.prefetch })) {
+        this.received(step.loop, { value })
+        if (step.pause > 0) await ctx.sleep(step.pause)
+      }
+      return this.received(step.loop, { done: true })
+    }
     try {
       await this.#act(step)
     } catch (error) {
@@ -63,7 +71,7 @@ class Actions {
     }
   }
 
-  async #act(step: Exclude<Step, { sleep: number }>): Promise<void> {
+  async #act(step: Exclude<Step, { sleep: number } | { loop: number }>): Promise<void> {
     if ('send' in step) {
       const value = this.#value()
       await this.#channels[step.send]!.send(value)
