@@ -26,6 +26,7 @@ import { CancelScope } from '../turns/cancel-scope.ts'
 import type { ChannelThread } from './thread.ts'
 import { wakeFlushes } from './send-order.ts'
 import { cancellationOf } from '../turns/cancellable-ask.ts'
+import { type Alone, MIN_STREAM_ROOM } from '../platform.ts'
 import { shieldOf } from '../turns/shields.ts'
 
 /** The number of channel operations between two checks of whether to yield, if the platform sets no pace. */
@@ -213,7 +214,7 @@ export class Channels {
       entry.homeThread,
       message,
       op !== frame.PUT || proxy.overflow === 'wait',
-      wait === undefined,
+      op === frame.PUT && proxy.slots.credit >= MIN_STREAM_ROOM ? 'streamed' : wait === undefined,
     )
   }
 
@@ -226,6 +227,7 @@ export class Channels {
     seq: number,
     incarnation: number,
     value?: HeldValue,
+    alone: Alone = true,
   ): void {
     const message = this.#message
     const { outbound, platform } = this.core
@@ -238,7 +240,7 @@ export class Channels {
     message.life = incarnation
     message.ticket = ticket
     message.claimAt = -1
-    outbound.channel(thread, message, true, true)
+    outbound.channel(thread, message, true, alone)
   }
 
   /** The short way of `receive`, for a frame that needs no forwarding. Returns false if it has not handled the frame. */

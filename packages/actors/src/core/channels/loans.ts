@@ -6,6 +6,7 @@
 // - Only the home that has opened a loan sends values for it, so they arrive in order. Its last frame is TAKEN or FAILED.
 // - A loan moves with its home, but its waiter does not. The loop opens another one when it has used up its values.
 import { PREFETCHED, TAKEN, VALUE } from '../frames/channel-frame.ts'
+import { MIN_STREAM_ROOM } from '../platform.ts'
 import type { Home } from './home.ts'
 import { RemoteWaiter } from './remote-waiter.ts'
 import type { HeldValue } from './value.ts'
@@ -34,7 +35,8 @@ class PrefetchWaiter extends RemoteWaiter {
 
   protected override tell(op: number, value?: HeldValue): void {
     const { core, chan, peers, receivers } = this.home
-    core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, PREFETCHED, 0, value)
+    const alone = op === VALUE && this.#demand > MIN_STREAM_ROOM ? 'streamed' : true
+    core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, PREFETCHED, 0, value, alone)
     if (op !== VALUE) peers!.waiters.drop(this)
     else if (--this.#demand > 0) receivers.add(this)
   }

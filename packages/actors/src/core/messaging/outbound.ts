@@ -24,7 +24,7 @@ import { type PackedActor, type FenceAnswer, FENCE_KINDS, HANDOFF_WORDS, OFFER }
 import { EndsParcel, type HeldFrame, Parcel, wordsOf } from '../frames/frame.ts'
 import type { FrameHolder } from '../actors/live-actor.ts'
 import { MAX_PRIMITIVE_BYTES } from '../values/primitives.ts'
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { type Alone, FIRST_REMOTE_THREAD } from '../platform.ts'
 import { failForwarded } from './remote-ask.ts'
 import { ScratchFrame } from './scratch-frame.ts'
 import { entriesOf, sectionWords } from './sections.ts'
@@ -255,7 +255,7 @@ export class Outbound extends ScratchFrame {
     this.#ends = value instanceof EndsParcel
     this.parcel(at, value, 1)
   }
-  channel(thread: number, message: ChannelFrame, system: boolean, alone: boolean): boolean {
+  channel(thread: number, message: ChannelFrame, system: boolean, alone: Alone): boolean {
     const words = this.words
     if (message.key !== this.#key) {
       this.#key = message.key
@@ -320,7 +320,14 @@ export class Outbound extends ScratchFrame {
     this.#post(thread, kind, 0, !inOrder, false, inOrder)
   }
 
-  #post(thread: number, kind: number, flags: number, system: boolean, alone = false, mustDeliver = false): boolean {
+  #post(
+    thread: number,
+    kind: number,
+    flags: number,
+    system: boolean,
+    alone: Alone = false,
+    mustDeliver = false,
+  ): boolean {
     this.finish(kind, flags)
     const posted = this.core.platform.post(thread, this.bytes, this.words[0]!, system, alone, mustDeliver)
     this.shrink()

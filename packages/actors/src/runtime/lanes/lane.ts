@@ -8,6 +8,8 @@
 //   consumer starts there, so it never reports a frame that may have been handled.
 // - A producer without room sets WANT and then reads HEAD. A consumer stores HEAD and then reads WANT. In any
 //   interleaving, at least one sees the other's write.
+// - A producer signals after it sets TIMED, and need not signal while TIMED stays set. It stores TAIL and then reads TIMED.
+//   The consumer's timer clears TIMED and then reads TAIL.
 
 /**
  * Indices of the header words of a ring buffer between two threads. The producer's and the consumer's words lie 128
@@ -15,6 +17,7 @@
  */
 export const TAIL = 0
 export const WANT = 16
+export const TIMED = 17
 export const HEAD = 32
 export const TAKEN = 33
 export const CLAIM = 48

@@ -23,6 +23,8 @@ import type { SharedMemory } from './shared-memory.ts'
 /** The number of frames read from one sending thread's queue before the next thread's queue is served. */
 const FRAMES_PER_READ = 512
 const EVERYTHING = 0x3fff_ffff
+/** How long the last frames of a stream may stay unread, if their sender computes on without a pause. */
+const MAX_UNSIGNALLED_MS = 2
 
 export class Lanes {
   readonly memory: SharedMemory
@@ -50,6 +52,8 @@ export class Lanes {
    * One bit for each sending thread whose queue still has unread frames, although its shared "has data" bit is cleared.
    */
   readonly #pending: Int32Array
+  /** One bit for each sending thread that may publish without a signal. Each poll reads those lanes too. */
+  readonly #timed: Int32Array
   readonly #touched: LaneWriter[] = []
   /** The last scratch buffer and its word view, cached so that posting a frame allocates no view. */
   #scratch: Uint8Array = new Uint8Array(0)
@@ -74,6 +78,7 @@ export class Lanes {
     this.#writers = new Array<LaneWriter | undefined>(HUB + 1).fill(undefined)
     this.#readers = new Array<LaneReader | undefined>(memory.slots).fill(undefined)
     this.#pending = new Int32Array(this.#dirtyWords)
+    this.#timed = new Int32Array(this.#dirtyWords)
     // A thread that starts later must still be notified of the threads that are already dead.
     this.#changes = memory.threadTable.allGone().length > 0 ? -1 : memory.threadTable.changes(this.slot)
   }
@@ -96,12 +101,13 @@ export class Lanes {
   /**
    * Posts a frame to thread `to`, and at once makes it visible there, with all frames posted to that thread earlier.
    */
-  send(to: number, frame: Uint8Array, length: number, system: boolean): boolean {
+  send(to: number, frame: Uint8Array, length: number, system: boolean, isStreamed = false): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (frame !== this.#scratch) this.#adopt(frame)
     if (writer === undefined) return this.#holdUnsent(to, length, system)
     const posted = writer.post(this.#scratchWords, frame, length, system, false)
-    writer.flush()
+    if (isStreamed) writer.stream()
+    else writer.flush()
     return posted
   }
   /** Makes all later frames to thread `to`, including system frames, arrive after all frames posted so far. */
@@ -283,7 +289,7 @@ export class Lanes {
    * Returns a bit mask of 32 sending threads that may have unread frames, and clears their shared bits before reading.
    */
   #collect(word: number): number {
-    const remembered = this.#pending[word] as number
+    const remembered = (this.#pending[word] = this.#pending[word]! | this.#timed[word]!)
     if (Atomics.load(this.#words, this.#dirtyAt + word) === 0) return remembered
     return (this.#pending[word] = remembered | Atomics.exchange(this.#words, this.#dirtyAt + word, 0))
   }
@@ -297,16 +303,28 @@ export class Lanes {
     const reader = this.#readers[slot] ?? this.#reader(slot)
     if (reader === undefined) return true
     const published = reader.loadTail()
+    if (reader.isTimed) this.#readLater(slot, reader)
     if (this.memory.threadTable.changes(this.slot) !== this.#changes) {
       this.#handleTableChange(receive)
       if (this.#readers[slot] !== reader) return true
     }
     const writer = this.#writers[reader.from]
+    if (writer !== undefined) writer.streamed = 0
     if (writer?.stalled === true) {
       writer.flush()
       if (writer.hasRoomAgain()) this.onRoom?.(reader.from)
     }
     return reader.read(receive, budget, published)
+  }
+  #readLater(slot: number, reader: LaneReader): void {
+    const word = slot >> 5
+    const bit = 1 << (slot & 31)
+    if ((this.#timed[word]! & bit) !== 0) return
+    this.#timed[word]! |= bit
+    setTimeout(() => {
+      this.#timed[word]! &= ~bit
+      if (!this.fenced) reader.endTimed()
+    }, MAX_UNSIGNALLED_MS).unref()
   }
 
   /**

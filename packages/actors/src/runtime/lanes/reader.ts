@@ -7,7 +7,7 @@
 // - A frame whose first fragment went to an earlier reader, or whose rest never came, is dropped and counted in
 //   `broken`.
 
-import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, TAKEN, WANT } from './lane.ts'
+import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, TAKEN, TIMED, WANT } from './lane.ts'
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
@@ -60,6 +60,16 @@ export class LaneReader {
   /** Returns the position up to which the producer has published frames. */
   loadTail(): number {
     return Atomics.load(this.#header, TAIL)
+  }
+
+  /** True if the producer may publish frames without a signal. */
+  get isTimed(): boolean {
+    return this.#header[TIMED] !== 0
+  }
+  /** Makes the producer signal again, and wakes this thread for the frames so far. */
+  endTimed(): void {
+    Atomics.store(this.#header, TIMED, 0)
+    if (this.loadTail() !== this.#at) this.#threadTable.signal(this.#slot, this.#fromSlot)
   }
 
   /** Delivers up to `budget` frames before position `tail`. Returns true if none of those is left. */

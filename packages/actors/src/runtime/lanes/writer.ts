@@ -8,10 +8,11 @@
 // - Written frames are published by `flush` at the latest, or once a batch has accumulated. The first batch after a
 //   flush is small, so that the consumer works while the producer goes on. Later ones double, up to BATCH_BYTES.
 //   While both ends share a core, all batches are full ones: each wake-up would only interrupt the producer.
+// - `stream` publishes at once, but may owe the signal until the running code and its microtasks have ended.
 // - After `flush`, either no frame waits or WANT is set, so that the consumer signals when it has made room.
 
 import { Backlog, copyFrame, padded } from './backlog.ts'
-import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, WANT, maxUnfragmentedBytes } from './lane.ts'
+import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, TIMED, WANT, maxUnfragmentedBytes } from './lane.ts'
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
@@ -37,6 +38,9 @@ const SMALL_FRAME_BYTES = 256
  * contends for the consumer's cache line.
  */
 const POSTS_PER_ROOM_CHECK = 32
+/** The first frames of a stream each wake the consumer, so that a lone one or a few are never late. */
+const EAGER_FRAMES = 4
+const FRAMES_PER_WAKE_UP = 64
 
 export class LaneWriter {
   readonly from: number
@@ -45,6 +49,10 @@ export class LaneWriter {
   touched = false
   /** True if any frame waits in a backlog. The hot path checks only this flag. */
   stalled = false
+  /** How many frames `stream` has published since this thread last paused or heard from the consumer. */
+  streamed = 0
+  #owesSignal = false
+  #isPauseAwaited = false
   readonly #fromSlot: number
   readonly #toSlot: number
   readonly #threadTable: ThreadTable
@@ -138,7 +146,29 @@ export class LaneWriter {
     if (this.#tail === this.#published || this.#threadTable.fenced(this.#fromSlot, this.from)) return
     Atomics.store(this.#header, TAIL, this.#tail)
     this.#published = this.#tail
+    this.#owesSignal = false
     this.#threadTable.signal(this.#toSlot, this.#fromSlot)
+  }
+
+  /** Like `flush`, but frames that follow each other share a wake-up, which costs many times as much as a frame. */
+  stream(): void {
+    const count = ++this.streamed
+    if (count <= EAGER_FRAMES || count % FRAMES_PER_WAKE_UP === 0 || this.stalled) return this.flush()
+    if (this.#threadTable.fenced(this.#fromSlot, this.from)) return
+    Atomics.store(this.#header, TAIL, (this.#published = this.#tail))
+    this.#owesSignal = Atomics.load(this.#header, TIMED) !== 0
+    if (!this.#owesSignal) {
+      // The sender may compute for long after any frame, so the consumer must look for the last ones by itself.
+      Atomics.store(this.#header, TIMED, 1)
+      this.#threadTable.signal(this.#toSlot, this.#fromSlot)
+    }
+    if (!this.#isPauseAwaited) process.nextTick(this.#onPause)
+    this.#isPauseAwaited = true
+  }
+  readonly #onPause = (): void => {
+    if (this.#owesSignal) this.#threadTable.signal(this.#toSlot, this.#fromSlot)
+    this.#owesSignal = this.#isPauseAwaited = false
+    this.streamed = 0
   }
 
   flush(): void {
