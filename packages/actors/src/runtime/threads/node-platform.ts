@@ -16,6 +16,7 @@ import { systemSerializers } from '../../core/thread/serializers.ts'
 import {
   FIRST_REMOTE_THREAD,
   type LocalNode,
+  type Alone,
   type PathAnswer,
   type StoreConnection,
   type VaultRecord,
@@ -326,7 +327,14 @@ export class NodePlatform implements ThreadPlatform {
     if (!this.#hasRef) this.#timeout.unref()
   }
 
-  post(to: number, frame: Uint8Array, length: number, system: boolean, alone = false, mustDeliver = false): boolean {
+  post(
+    to: number,
+    frame: Uint8Array,
+    length: number,
+    system: boolean,
+    alone: Alone = false,
+    mustDeliver = false,
+  ): boolean {
     const lanes = this.lanes!
     const loop = this.#loop!
     if (this.keepAlive !== undefined && !loop.slicing) this.keepAlive.noteActivity()
@@ -338,7 +346,9 @@ export class NodePlatform implements ThreadPlatform {
     const { sharing } = this
     if (sharing?.lastId[0]) sharing.posting(frame)
     const isAtOnce = alone && !loop.slicing
-    const posted = isAtOnce ? lanes.send(to, frame, length, system) : lanes.post(to, frame, length, system, mustDeliver)
+    const posted = isAtOnce
+      ? lanes.send(to, frame, length, system, alone === 'streamed')
+      : lanes.post(to, frame, length, system, mustDeliver)
     // The loop flushes the posted frames at the end of its batch of actor work.
     if (!isAtOnce || lanes.stalledTo(to)) loop.wake()
     if (!posted) sharing?.arrived(frame)
