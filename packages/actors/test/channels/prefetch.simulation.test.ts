@@ -211,6 +211,18 @@ describe('values({ prefetch }) between threads', () => {
       expect((await reply.receive()).value).toBe(7)
     }))
 
+  test('gives back strings of any kind unchanged', () =>
+    onCores(async cores => {
+      const texts = ['x', 'é', '\uFEFF', '\uD800', '😀'].flatMap(unit => [1, 50, 300, 2_000].map(n => unit.repeat(n)))
+      const jobs = cores.channel<string>(0, { capacity: texts.length })
+      for (const text of texts) await jobs.send(text)
+      jobs.close()
+      const values = iterate(cores.give(jobs, 1), 64)
+      await values.next()
+      await values.return!()
+      expect(await Array.fromAsync(jobs)).toEqual(texts.slice(1))
+    }))
+
   test('takes nothing ahead from a channel with overflow', () =>
     onCores(async cores => {
       const jobs = fill(cores.channel<number>(0, { capacity: 3, overflow: 'dropOldest' }), 3)

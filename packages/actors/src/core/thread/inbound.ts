@@ -14,12 +14,15 @@ import { FENCE, FENCE_KINDS, type FenceKind, FLUSH, FLUSHED } from '../frames/mo
 import { routeOf } from '../moving/live-route.ts'
 import { readHandoff } from '../moving/moves.ts'
 import { EndsParcel, type HeldFrame, Parcel, Parcels, routedCopy, wordsOf } from '../frames/frame.ts'
-import { readPrimitive, readPrimitives } from '../values/primitives.ts'
+import { isString, readPrimitive, readPrimitives } from '../values/primitives.ts'
 import { failOriginalAsk, RemoteAsk } from '../messaging/remote-ask.ts'
 import { checkCallChain } from '../turns/turns.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 import { MESSAGE_BYTES } from '../transit.ts'
 import { SHARES } from '../platform.ts'
+
+/** A channel's string of up to this size is decoded as it arrives, which costs less than a buffer for its bytes. */
+const MAX_EAGER_STRING_BYTES = 1024
 
 export class Inbound {
   readonly #core: Core
@@ -166,6 +169,8 @@ export class Inbound {
     message.from = from
     const at = (base + CHANNEL_WORDS + (message.claimAt < 0 ? 0 : CLAIM_WORDS)) * 4
     if ((head & 3) === frame.PACKED) {
+      if (end - at <= MAX_EAGER_STRING_BYTES && isString(bytes, at))
+        return this.#core.platform.codec.decode(bytes, at, end, undefined)
       const parcel = new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
       if (bytes[at] === SHARES) parcel.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
       return parcel

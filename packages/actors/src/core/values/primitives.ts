@@ -154,6 +154,12 @@ export function readPrimitive(bytes: Uint8Array, at: number): unknown {
   }
 }
 
+/** True if the value at `at` is a string of less than 64 KiB, whether or not it is a small primitive. */
+export function isString(bytes: Uint8Array, at: number): boolean {
+  const token = bytes[at]!
+  return (token >= 0xa0 && token < 0xc0) || token === 0xd9 || token === 0xda
+}
+
 function read32(bytes: Uint8Array, at: number): number {
   return (bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!
 }

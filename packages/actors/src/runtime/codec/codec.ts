@@ -11,6 +11,7 @@
 import { NOT_PRIMITIVE, MAX_PRIMITIVE_BYTES, readPrimitive, writePrimitive } from '../../core/values/primitives.ts'
 import { type Packed, SHARES, type Sharing } from '../../core/platform.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
+import { isPlainText } from '../../core/values/texts.ts'
 import type { WireNames } from '../../core/values/wire-schema.ts'
 import { Decoder } from './decoder.ts'
 import { FlatRecords } from './flat-records.ts'
@@ -75,6 +76,7 @@ export class Codec {
   /** Like `encode`, but returns offsets instead of a view, which would cost a fifth of a small frame's time. */
   pack(value: unknown, shares = false, apart?: object[]): Packed {
     if (this.#primitive(value)) return this.#packed
+    if (typeof value === 'string' && isPlainText(value)) return this.#encoder.tree(value)
     return this.#encoder.tokens(
       this.#treeEncoder.encodeTree(value, undefined, shares ? this.sharing : undefined, apart),
     )
