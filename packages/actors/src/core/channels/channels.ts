@@ -26,6 +26,7 @@ import { CancelScope } from '../turns/cancel-scope.ts'
 import type { ChannelThread } from './thread.ts'
 import { wakeFlushes } from './send-order.ts'
 import { cancellationOf } from '../turns/cancellable-ask.ts'
+import { type Alone, MIN_STREAM_ROOM } from '../platform.ts'
 import { shieldOf } from '../turns/shields.ts'
 
 /** The number of channel operations between two checks of whether to yield, if the platform sets no pace. */
@@ -213,7 +214,7 @@ export class Channels {
       entry.homeThread,
       message,
       op !== frame.PUT || proxy.overflow === 'wait',
-      wait === undefined,
+      op === frame.PUT && proxy.slots.credit >= MIN_STREAM_ROOM ? 'streamed' : wait === undefined,
     )
   }
 
@@ -226,6 +227,7 @@ export class Channels {
     seq: number,
     incarnation: number,
     value?: HeldValue,
+    alone: Alone = true,
   ): void {
     const message = this.#message
     const { outbound, platform } = this.core
@@ -238,7 +240,7 @@ export class Channels {
     message.life = incarnation
     message.ticket = ticket
     message.claimAt = -1
-    outbound.channel(thread, message, true, true)
+    outbound.channel(thread, message, true, alone)
   }
 
   /** The short way of `receive`, for a frame that needs no forwarding. Returns false if it has not handled the frame. */
@@ -309,7 +311,7 @@ export class Channels {
         return this.#waitOn(key, ticket)?.accepted()
       case frame.VALUE: {
         const wait = this.#waitOn(key, ticket)
-        return wait === undefined ? this.#putBack(key, value) : wait.deliver(value)
+        return wait === undefined ? this.putBack(key, value) : wait.deliver(value, seq === frame.PREFETCHED)
       }
       case frame.ENDED:
         return this.#waitOn(key, ticket)?.ended()
@@ -339,8 +341,8 @@ export class Channels {
     else if (op === frame.REVOKE) proxy.revoked()
     else if (op === frame.CLOSED) proxy.closed = true
   }
-  /** Returns a value to its channel, because its receiver was stopped while it was on its way. */
-  #putBack(key: ChannelKey, value: HeldValue): void {
+  /** Returns a value to its channel, because its receiver was stopped before it could take it. */
+  putBack(key: ChannelKey, value: HeldValue): void {
     const { chan, proxy } = this.entries.get(key) ?? {}
     if (chan?.home !== undefined) return chan.home.putBack(retain(value))
     if (proxy?.putBack(value) === true) return
