@@ -149,7 +149,7 @@ export class Acquisition {
     return moved
   }
   get #remainingMs(): number {
-    return Math.max(0, this.#startedAt + this.#wait - this.#platform.now())
+    return this.#wait === Infinity ? Infinity : Math.max(0, this.#startedAt + this.#wait - this.#platform.now())
   }
 
   async #awaitGrant(): Promise<Answer> {

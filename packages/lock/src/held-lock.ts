@@ -28,6 +28,8 @@ const CLOCK_DRIFT_MARGIN = 0.05
  */
 export const RENEWAL_SHARE = 1 / 3
 const RENEWAL_RETRY_SHARE = 1 / 10
+/** Long delays of renewals are rounded down to a multiple of this, as Node.js keeps a list of timers for each delay. */
+const RENEWAL_STEP_MS = 100
 
 /** A move takes half of a lock's trusted time for the transit, but no more than this of one that is not renewed. */
 const MAX_TRANSIT_MS = 1_000
@@ -129,8 +131,9 @@ export class HeldLock implements AsyncDisposable {
     this.#holdings = holder && holdingsOf(holder, platform)
     this.#holdings?.held.set(this, movedOrigin)
     this.#untrack = trackLock(locks, { value: this, canMove: () => !this.#isScoped && !this.#awaitsRenewal })
-    this.#awaitEnd()
-    if (renews) this.#renewIn(renewInMs)
+    // Most locks are released before their first renewal, so that sets the timer for the end of the lease.
+    if (renews && this.remaining() > 0) this.#renewIn(renewInMs)
+    else this.#awaitEnd()
     if (this.#lossReason === undefined) holder?.endSignal.addEventListener('abort', this.#onActorEnd)
   }
 
@@ -293,10 +296,12 @@ export class HeldLock implements AsyncDisposable {
     if (left > 0) this.#clearEnd = this.#granted.platform.after(left, () => this.#awaitEnd())
   }
   #renewIn(ms: number): void {
-    this.#clearRenewal = this.#granted.platform.after(Math.max(0, ms), () => void this.#renew())
+    const delay = ms > 10 * RENEWAL_STEP_MS ? ms - (ms % RENEWAL_STEP_MS) : Math.max(0, ms)
+    this.#clearRenewal = this.#granted.platform.after(delay, () => void this.#renew())
   }
   async #renew(): Promise<void> {
     const { locks, name, token, lease, platform } = this.#granted
+    if (this.#clearEnd === undefined) this.#awaitEnd()
     const deadline = this.remaining()
     if (deadline === 0) return
     const sent = platform.now()
