@@ -128,32 +128,6 @@ const compiled = {
 const declarations = (cwd: string, entries: (readonly [string, string])[]) =>
   dts({ cwd, tsconfig: false, generator: compiled, entry: entries.map(([, source]) => source) })
 
-/** How many functions of msgpackr's constructor `encoderAtOnce` must find. */
-const ENCODER_FUNCTIONS = 10
-
-/**
- * Has V8 compile msgpackr's encoder together with its file. The compile cache keeps only what is compiled then, which is
- * what stands in parentheses, and this one constructor is a quarter of what a starting thread compiles. So its body
- * becomes a function in parentheses, as do the functions in it. Lines stay where they are.
- */
-const encoderAtOnce = {
-  name: 'encoder-at-once',
-  transform(code: string, id: string): { code: string; map: null } | undefined {
-    if (!/msgpackr[\\/]pack\.js$/.test(id)) return undefined
-    const constructor =
-      /^(export class Packr extends \w+ \{\n\tconstructor\(options\) \{\n\t\tsuper\(options\);)$([^]*?)^\t\}$/m
-    const inner =
-      /^(\t\t(?:const \w+|this\.pack = this\.encode) = )((?:function)?\([\w, ]*\)(?: =>)? \{$[^]*?^\t\t\})/gm
-    if (constructor.exec(code)?.[2]!.match(inner)?.length !== ENCODER_FUNCTIONS)
-      throw new Error('msgpackr has another encoder: see encoderAtOnce in build.ts')
-    const changed = code.replace(constructor, (_, head: string, body: string) => {
-      const begun = `const begin = (function (options) {\n\n${body.replace(inner, '$1($2)')}\t});`
-      return `${begun} ${head.replaceAll(/\s+/g, ' ')} begin.call(this, options); }`
-    })
-    return { code: changed, map: null }
-  },
-}
-
 const TIME = join(root, 'packages/actors/src/runtime/time')
 const REAL_TIME = join(TIME, 'real-time.ts')
 const TIMERS = ['Timeout', 'Interval', 'Immediate'].flatMap(kind => [`set${kind}`, `clear${kind}`])
@@ -214,7 +188,7 @@ async function build(folder: string): Promise<void> {
       external: id => outside.some(name => id === name || id.startsWith(`${name}/`)),
       // 'use client' stands in an entry, where the bundler keeps it
       onLog: (level, log, report) => (log.code === 'MODULE_LEVEL_DIRECTIVE' ? undefined : report(level, log)),
-      plugins: [encoderAtOnce, realTime, ...(isDeclared ? [declarations(folder, entries)] : [])],
+      plugins: [realTime, ...(isDeclared ? [declarations(folder, entries)] : [])],
     })
   const dir = join(folder, `dist-${process.pid}`)
   // for the callers that have to require them: see create-system.ts
@@ -280,7 +254,8 @@ function template(cwd: string, dir: string): void {
 function finish(dir: string, made: RolldownOutput[]): void {
   const chunks = made.flatMap(({ output }) => output).filter((file): file is OutputChunk => file.type === 'chunk')
   for (const { fileName, code } of chunks) {
-    if (fileName.endsWith('.js')) writeLean(join(dir, fileName))
+    const file = join(dir, fileName)
+    if (file.endsWith('.js')) writeFileSync(file, withoutNamespaces(withoutRuntime(readFileSync(file, 'utf8'))))
     for (const [, thread] of code.matchAll(/new URL\(`\.\/([\w-]+)\$\{/g)) {
       if (!existsSync(join(dir, `${thread}.js`)))
         throw new Error(`${fileName} starts a thread from ${thread}.js: no such file`)
@@ -291,14 +266,7 @@ function finish(dir: string, made: RolldownOutput[]): void {
   if (licences !== '') writeFileSync(join(dir, 'LICENSES.txt'), licences)
 }
 
-/** Writes a file so that a thread loads it with the least work; its lines stay where the source map has them. */
-function writeLean(file: string): void {
-  const code = readFileSync(file, 'utf8')
-  const lean = ascii(withoutNamespaces(withoutRuntime(code)))
-  if (lean !== code) writeFileSync(file, lean)
-}
-
-/** Replaces the import of the bundler's runtime, a file with one helper that would cost each thread a load. */
+/** Replaces the import of the bundler's runtime by its one helper. That file imports `node:module`, which browsers lack. */
 function withoutRuntime(code: string): string {
   return code.replace(/^import (?:\{ (.*) \} from )?"\.\/rolldown-runtime\.js";$/m, (_, names?: string) => {
     if (names === undefined) return ''
@@ -308,16 +276,9 @@ function withoutRuntime(code: string): string {
 }
 
 /**
- * Escapes what is not ASCII, which stands in strings alone. For a single `…`, V8 keeps and parses twice the bytes of the
- * whole file.
- */
-function ascii(code: string): string {
-  return code.replaceAll(/[^\0-\x7f]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
-}
-
-/**
  * Takes single functions out of Node's own modules. An `import` has Node.js read all that such a module exports, and
- * with `node:fs` it loads promises, streams and readline for that, on each thread.
+ * with `node:fs` it loads promises, streams and readline for that, on each thread: 7 % of a start. Lines stay where the
+ * source map has them.
  */
 function withoutNamespaces(code: string): string {
   const imports = /^import (?:([\w$]+),? )?(\{ .* \} )?from ("node:[\w/]+");$/gm

@@ -1,4 +1,4 @@
-// The build rewrites msgpackr's encoder (`encoderAtOnce` in build.ts). This file imports no source, so it tests the result.
+// The build bundles msgpackr's encoder. This file imports no source, so it tests the result.
 import { seal } from '@troupe/actors/hosting'
 import { simulateNodes } from '@troupe/actors/testing'
 import { Packr } from 'msgpackr/pack'
