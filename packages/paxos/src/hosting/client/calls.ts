@@ -6,8 +6,8 @@
 // - A call that has not been sent to the current leader is sent soon.
 import type { Context, Later, Ref, Timer } from '@troupe/actors'
 import type { CallKey, congestion, Sealed } from '@troupe/actors/hosting'
+import type { Permit } from '@troupe/actors/internal'
 import type { Ballot } from '../../ballot.ts'
-import type { Permit } from '../admission.ts'
 import type { GroupRefused } from '../group-errors.ts'
 import type { ReplicaEndpoint } from '../replica-messages.ts'
 import { Window } from './window.ts'

@@ -7,8 +7,7 @@
 // - The proxy of a group that is not a key needs no permit.
 import type { AnyRef } from '@troupe/actors'
 import { clock, perThread } from '@troupe/actors/hosting'
-import { threadIdOf } from '@troupe/actors/internal'
-import { Semaphore } from '../admission.ts'
+import { Semaphore, threadIdOf } from '@troupe/actors/internal'
 import { threadSilence } from '../liveness.ts'
 import { countWaiting, type ProxyContext, scheduleFlush } from './calls.ts'
 import { lacksMajority } from './leader-search.ts'

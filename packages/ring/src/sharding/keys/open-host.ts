@@ -2,17 +2,17 @@
 // see the key as `ctx.key`.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
 import { closing, type HostOptions, keyGate, openHosted, perThread } from '@troupe/actors/hosting'
-import type { KeyHostOptions } from '@troupe/actors/internal'
+import { type KeyHostOptions, Semaphore } from '@troupe/actors/internal'
 import type { GroupSettings } from '../group.ts'
-import { OpeningQueue } from './opening-queue.ts'
 
 type Ctx = Context<object>
 
 const LOG_REPEAT_MS = 600_000
 const MAX_LOGGED_FAILURES = 1_000
+/** How many hosts a thread opens at a time. An opening takes many steps of several actors, which poll while they wait. */
 const MAX_OPENING_KEYS = 16
 const loggedFailuresOf = perThread(() => new Map<string, number>())
-const openingQueueOf = perThread(() => new OpeningQueue(MAX_OPENING_KEYS))
+const openingQueueOf = perThread(() => new Semaphore(MAX_OPENING_KEYS))
 
 /**
  * Starts or finds a key's actor through the wrapper that runs it, such as `replicated`. The calling turn stays open
