@@ -113,3 +113,21 @@ describe.each(Object.entries(PLACES))('in %s', (_, place) => {
     }),
   )
 })
+
+const deaf = behavior(import.meta, {
+  name: 'deaf',
+  state: (book: Ref<typeof ledger>) => ({ book }),
+  started: ctx => void ctx.go(shielded(ctx.state.book, 1_700), { localName: 'loop', kind: 'service' }),
+  handlers: {},
+})
+test.for(Object.entries(PLACES))('in %s, leave() warns of a shielded loop that ignores its signal', ([, place]) =>
+  place(async sim => {
+    const { logs } = await endDuring(sim, [], async () => {
+      const books = await sim.spawn(sharded(persistent(ledger), { shards: 1 }))
+      await sim.spawn(deaf, books.at('shop'), { on: thread(1) })
+      await sim.sleep(100)
+      await sim.leave(OPTIONS)
+    })
+    expect(logs).toEqual([expect.stringContaining('pass its ctx.signal')])
+  }),
+)

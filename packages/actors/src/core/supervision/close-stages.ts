@@ -192,11 +192,12 @@ export class CloseStages {
   }
   async #finishShields(until: number): Promise<void> {
     const { directory, platform, routes } = this.#core
-    // Jobs that have outlasted the stage `jobs` are left to `cutJobs`, which reports them.
+    // Unshielded jobs that have outlasted the stage `jobs` are left to `cutJobs`, which reports them.
     const due = (): Cell[] => [...this.#shielded, ...(this.endsJobs ? [] : this.#jobs)]
     for (let cells = due(); cells.length > 0 && platform.now() < until; cells = due()) {
       for (const cell of cells) {
         if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
+        if (this.endsJobs && cell.extra!.run!.supervised !== undefined) cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
         cell.extra!.run!.interrupt(this.#shielded.has(cell) ? until - platform.now() : undefined)
         requestStop(cell, false)
       }
