@@ -64,6 +64,37 @@ async function forSeeds(run: (cluster: SimulatedNodes) => Promise<void>): Promis
   }
 }
 
+export const consume = goroutine(import.meta, 'consume', async (ctx, jobs: Receiver<number>, prefetch: number) => {
+  for await (const job of jobs.values({ prefetch, signal: ctx.signal })) {
+    await ctx.shield(() => ctx.sleep(100))
+    received.push(job)
+  }
+})
+export const consumer = behavior(import.meta, {
+  name: 'consumer',
+  state: (args: [Receiver<number>, number]) => args,
+  started: ctx => void ctx.go(consume(...ctx.state), { localName: 'consume', kind: 'service' }),
+  handlers: {},
+})
+
+describe.each([0, 8])('values({ signal, prefetch: %i })', prefetch => {
+  test.each([0, 90])('lets a service with %i waiting jobs leave its node at once, and loses none', waiting =>
+    forSeeds(async cluster => {
+      const a = cluster.system('a')
+      const jobs = a.channel<number>({ capacity: 100 })
+      await a.spawn(consumer, [jobs.receiver, prefetch], { on: node('b') })
+      for (const job of upTo(waiting)) await jobs.send(job)
+      await a.sleep(250)
+      const startedAt = a.now()
+      expect(await cluster.leave('b')).toEqual({ moved: expect.any(Number), left: [] })
+      expect(a.now() - startedAt).toBeLessThan(3_000)
+      for (const job of upTo(100, waiting)) await jobs.send(job)
+      await a.sleep(15_000)
+      expect(received).toEqual(upTo(100))
+    }),
+  )
+})
+
 describe.each([
   ['thread', thread(1)],
   ['node', node('b')],

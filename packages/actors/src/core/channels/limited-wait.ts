@@ -1,8 +1,9 @@
 // A `send` or `receive` with a deadline or a signal. It is a select of one channel, so exactly one thing happens: the
 // value is handed over, or the call rejects and has no effect.
 import { Aborted, ActorStopped, Expired, SystemClosed, TurnEnded } from '../errors.ts'
-import { type ChannelCase, TimeCase } from './cases.ts'
-import type { Received } from './channel.ts'
+import type { Cell } from '../turns/cell.ts'
+import { ChannelCase, TimeCase } from './cases.ts'
+import type { Chan, Received } from './channel.ts'
 import { selectFrom } from './select.ts'
 import { isProducer } from './stream.ts'
 import { checkWaitOptions, type WaitOptions } from './wait-options.ts'
@@ -18,6 +19,18 @@ export function performWithin(operation: ChannelCase, options: WaitOptions): Pro
   return result
 }
 
+/** Receives for a `for await` loop, which the close of its system ends without an error. */
+export function receiveInLoop(chan: Chan, owner: Cell | undefined, signal: AbortSignal | undefined): Promise<Received> {
+  if (signal === undefined) return chan.receive(owner, true)
+  return perform(new ChannelCase(chan, owner, false, undefined), { signal }).catch((error: unknown) => {
+    if (!(error instanceof SystemClosed) || chan.stream?.isProduced === true) throw error
+    return { value: undefined, done: true }
+  }) as Promise<Received>
+}
+
+export const abortedError = ({ id }: Chan, method: string, { reason }: AbortSignal): Aborted =>
+  new Aborted(`${id}.${method}: its signal was aborted`, { actor: id, method, cause: reason })
+
 async function perform(operation: ChannelCase, options: WaitOptions): Promise<Received | undefined> {
   const { chan, sends, owner } = operation
   const method = sends ? 'send' : 'receive'
@@ -31,7 +44,7 @@ async function perform(operation: ChannelCase, options: WaitOptions): Promise<Re
     if (name === 'operation') return sends ? undefined : (received as Received)
   } catch (error) {
     if (!(error instanceof Aborted && signal?.aborted === true)) throw error
-    throw new Aborted(`${chan.id}.${method}: its signal was aborted`, { actor: chan.id, method, cause: signal.reason })
+    throw abortedError(chan, method, signal)
   }
   throw new Expired(`${chan.id}.${method}: no ${sends ? 'room' : 'value'} within ${deadline} ms`, {
     actor: chan.id,

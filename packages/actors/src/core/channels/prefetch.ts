@@ -11,8 +11,10 @@ import type { Cell } from '../turns/cell.ts'
 import { RingQueue } from '../turns/ring-queue.ts'
 import { waitNode } from '../turns/waits.ts'
 import type { Chan, Received } from './channel.ts'
+import { abortedError, receiveInLoop } from './limited-wait.ts'
 import { endLoans, refillOf } from './loans.ts'
 import { type HeldValue, retain } from './value.ts'
+import { checkWaitOptions } from './wait-options.ts'
 import { pendingStop, Wait } from './waiter.ts'
 
 /** More would save nothing, and giving values back takes time in proportion to the square of their number. */
@@ -25,21 +27,27 @@ export interface ValuesOptions {
    * against the capacity, and other receivers cannot take them. A channel with `overflow` sends none. @default 0
    */
   prefetch?: number
+  /** Aborting it makes the loop throw Aborted instead of taking its next value. @default none */
+  signal?: AbortSignal | undefined
 }
 
 /** Returns undefined if the options ask for a plain loop. Throws InvalidCall. */
 export function prefetcherOf(chan: Chan, owner: Cell | undefined, options: ValuesOptions): Prefetcher | undefined {
-  checkOptionKeys('values', options, ['prefetch'])
-  const { prefetch = 0 } = options
+  checkOptionKeys('values', options, ['prefetch', 'signal'])
+  const { prefetch = 0, signal } = options
+  checkWaitOptions('values', { signal })
   const isValid = Number.isInteger(prefetch) && prefetch >= 0 && prefetch <= MAX_PREFETCH
   checkOption('values', 'prefetch', prefetch, isValid, `a whole number of values, from 0 to ${MAX_PREFETCH}`)
-  return prefetch > 0 && chan.overflow === 'wait' ? new Prefetcher(chan, owner, prefetch) : undefined
+  const count = chan.overflow === 'wait' ? prefetch : 0
+  return count > 0 || signal !== undefined ? new Prefetcher(chan, owner, count, signal) : undefined
 }
 
 export class Prefetcher {
   readonly #chan: Chan
   readonly #owner: Cell | undefined
+  /** 0 for a loop that has only a signal. */
   readonly #prefetch: number
+  readonly #signal: AbortSignal | undefined
   readonly #values = new RingQueue<HeldValue>(0)
   #subscription: Subscription | undefined = undefined
   /** Set while the loop waits for a value. */
@@ -48,10 +56,11 @@ export class Prefetcher {
   /** The error that the loop gets after its values. */
   #error: Error | undefined = undefined
 
-  constructor(chan: Chan, owner: Cell | undefined, prefetch: number) {
+  constructor(chan: Chan, owner: Cell | undefined, prefetch: number, signal: AbortSignal | undefined) {
     this.#chan = chan
     this.#owner = owner
     this.#prefetch = prefetch
+    this.#signal = signal
     chan.isQueue = true
   }
 
@@ -59,11 +68,14 @@ export class Prefetcher {
     const chan = this.#chan
     const owner = this.#owner
     if (this.#reader?.hasEnded === false) return this.#afterReader()
+    const isAborted = this.#signal?.aborted === true
+    if (isAborted) this.giveBack()
     if (this.#subscription === undefined) {
       const error = this.#error
       this.#error = undefined
       if (error !== undefined) return Promise.reject(error)
-      if (chan.proxy?.canPrefetch !== true) return chan.receive(owner, true)
+      if (isAborted || this.#prefetch === 0 || chan.proxy?.canPrefetch !== true)
+        return receiveInLoop(chan, owner, this.#signal)
     }
     const stopped = pendingStop(owner, 'take', chan)
     if (stopped !== undefined) return this.#reject(stopped)
@@ -107,8 +119,15 @@ export class Prefetcher {
       this.giveBack()
       reject(error)
     }
+    if (this.#signal !== undefined) this.#endOnAbort(this.#signal, promise)
     if (this.#subscription === undefined) this.#subscribe()
     return (reader.userPromise = this.#chan.core.noted(promise, 'a value from a channel'))
+  }
+  #endOnAbort(signal: AbortSignal, wait: Promise<unknown>): void {
+    const abort = (): void => this.giveBack(abortedError(this.#chan, 'receive', signal))
+    const unlisten = (): void => signal.removeEventListener('abort', abort)
+    signal.addEventListener('abort', abort)
+    wait.then(unlisten, unlisten)
   }
   #takeReader(): Reader | undefined {
     const reader = this.#reader
