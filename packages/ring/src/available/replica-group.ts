@@ -1,87 +1,53 @@
-// One node's part of an available group: its replicas of shards, and its connections to the hosts on other nodes.
+// One node's part of an available group: its replicas of shards. peer-hosts.ts connects it to the other nodes.
 //
 // Invariants:
 // - The owners of a shard follow from the member table, which all nodes exchange.
 // - A node that is lost or has closed stays a member for MEMBER_TIMEOUT_MS, as it may return with its disk. One that
 //   leaves resigns first (resignation.ts).
-// - A message that cannot be sent counts as lost. It never fails a save, which all keys of a shard share.
-import { type AnyBehavior, type Context, InvalidCall, NotSendable, type Ref, TurnEnded } from '@troupe/actors'
+import { type AnyBehavior, type Context, InvalidCall, type Ref, TurnEnded } from '@troupe/actors'
 import {
   behaviorNamed,
   clock,
   isEnding,
-  isGone,
-  detached,
   type LastingScope,
   lastingScope,
   seal,
   type Sealed,
-  type Site,
   sites,
   slotOf,
   unseal,
 } from '@troupe/actors/hosting'
 import { Replica } from './protocol/replica.ts'
 import { Members, type MemberTable } from './protocol/members.ts'
-import {
-  type AnswerPart,
-  type HandoffWire,
-  type Message,
-  emptyStatus,
-  type CatchUpAnswerWire,
-} from './protocol/messages.ts'
-import type { Reach } from './protocol/replicator.ts'
-import { SummaryReceiver, SummarySender, type Summary } from './protocol/summary.ts'
+import { type AnswerPart, type HandoffWire, type Message, emptyStatus } from './protocol/messages.ts'
+import type { Summary } from './protocol/summary.ts'
 import type { VersionVector } from '../mergeable/version-vector.ts'
 import type { ValueRules } from '../mergeable/values.ts'
-import { AnswerStream } from './answer-stream.ts'
 import type { ReplicaActorHost } from './replica-actor.ts'
 import { ReplicaStore } from './replica-store.ts'
 import { Envelopes } from './envelope.ts'
 import { KeyActors } from './key-actors.ts'
 import { collectHandoffs, type DepartingHost, handOffAtClose } from './closing-handoff.ts'
-import { type HandoffReceiver, KEYS_PER_MESSAGE } from './handoff.ts'
+import { KEYS_PER_MESSAGE } from './handoff.ts'
 import { FirstCatchUp, furthestAhead } from './first-catch-up.ts'
 import { announceArrival } from './host-arrival.ts'
 import type { Snapshot } from './protocol/journal.ts'
 import type { GroupReport } from './maintenance/group-view.ts'
 import { describeOwners, type Owner } from './owners.ts'
+import { type HostCalls, type MovedPeers, PeerHosts } from './peer-hosts.ts'
 import { Resignation } from './resignation.ts'
 import { LayeredState } from './layered-state.ts'
 import { type MovedRoutes, type RoutedCalls, Router, type RouterHost } from './router.ts'
 import { type AvailableSettings, findHostOn } from './settings.ts'
 import { nameOfKey, valueRules } from './value-rules.ts'
 
-/** The calls between the replica hosts of two nodes. The handler names are fixed. */
-export interface HostCalls extends HandoffReceiver, RoutedCalls {
-  /**
-   * The handshake: carries the sender's node and member table. The receiver answers once, after the status of all its
-   * replicas. `hearsAll` is true if the sender accepts summaries.
-   */
-  meet(id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll: boolean): void
-  hear(from: string, shard: number, message: Message): void
-  /** Delivers a summary: the status of all replicas of a node in one message. */
-  hearAll(from: string, summary: Summary): void
-}
 export type GroupContext = Context<unknown, 'ended' | 'changed' | 'merged' | 'broken'>
 
-interface PeerHost {
-  /** The id of the node's current incarnation. */
-  readonly id: string
-  readonly ref: Ref<HostCalls>
-  /** True once the peer has answered this host's handshake. */
-  hasAnswered: boolean
-  /** True if the peer accepts the status of all shards in one summary message. False until its handshake arrives. */
-  readonly hearsAll: boolean
-}
 /** What a host takes to another thread of its node. */
-export interface MovedGroup {
+export interface MovedGroup extends MovedPeers {
   readonly members: MemberTable
-  readonly peers: ReadonlyMap<string, PeerHost>
   readonly actors: KeyActors['refs']
   readonly routes: MovedRoutes
-  /** What each peer has last reported. A new owner that has not caught up needs it to pass calls on. */
-  readonly reports: ReadonlyMap<string, SummaryReceiver['statuses']>
   /** The keys whose handler `merged` is due. */
   readonly merged: readonly string[]
   /** The snapshot of each shard, unless the disk has it. Sealed, as only the behavior's module has the codecs of its values. */
@@ -91,12 +57,6 @@ export interface MovedGroup {
   readonly isDecommissioned: boolean
 }
 
-/** The node name of a process that is in no cluster. */
-const STANDALONE_NODE = '(alone)'
-/** How long a node stays a member of the group after it has left the cluster. */
-const MEMBER_TIMEOUT_MS = 600_000
-/** How long a node that starts its replicas waits for the other nodes' handshakes before it serves calls anyway. */
-const HANDSHAKE_TIMEOUT_MS = 3_000
 /** The time within which a message normally arrives. A replica waits this long before it requests a missing change. */
 const MESSAGE_DELAY_MS = 200
 /** A replica is dropped only if the members have not changed for this long, so that all agree on who keeps one. */
@@ -122,20 +82,8 @@ export class ReplicaGroup implements ReplicaActorHost {
   readonly #standInBytes = new Map<number, number>()
   /** The replicas with uncommitted changes, which code outside any turn may have made. */
   readonly #changing = new Set<Replica<object>>()
-  readonly #peers = new Map<string, PeerHost>()
-  readonly #summarySender: SummarySender
-  readonly #summaryReceivers = new Map<string, SummaryReceiver>()
-  /** The nodes of the cluster by name, this node first. */
-  #sites: ReadonlyMap<string, Site>
-  readonly #self: Site
-  /** When each member was first seen to be out of the cluster, in ms by `clock`. It is removed after a timeout. */
-  readonly #absentSince = new Map<string, number>()
-  /** The flow-controlled sender of catch-up answers to each node. `to` is the id of the receiving actor there. */
-  readonly #streams = new Map<string, { readonly to: string; readonly stream: AnswerStream }>()
-  /** When a part of a long catch-up answer last arrived from each node. Requests queued behind it do not time out. */
-  readonly #transfers = new Map<string, number>()
+  readonly #peers: PeerHosts
   #merged = new Set<string>()
-  readonly #startedAt: number
   readonly #incarnation: string
   readonly #firstCatchUp = new FirstCatchUp()
   #resignation: Resignation | undefined
@@ -180,13 +128,14 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#members = new Members(settings.copies, moved?.members ?? store.loadMembers())
     this.#reportDamage()
     this.#incarnation = Math.floor(ctx.random() * 2 ** 40).toString(36)
-    this.#summarySender = new SummarySender(this.#incarnation)
-    this.#startedAt = moved === undefined ? clock(ctx) : -Infinity
-    const all = sites(ctx, 'changed')
-    this.#sites = byName(all)
-    this.#self = all[0]!
-    const { name, zone } = this.#self
-    this.node = nameOf(name)
+    const local = {
+      group: settings.group,
+      incarnation: this.#incarnation,
+      members: this.#members,
+      replicas: this.#replicas,
+    }
+    this.#peers = new PeerHosts(this.#scope, local, sites(ctx, 'changed'), moved)
+    this.node = this.#peers.node
     this.actors = new KeyActors(ctx, this.#scope, inner, settings)
     this.#values = valueRules(this.#scope, settings.group, key => this.actors.refOf(key))
     this.envelopes = new Envelopes(`~${ctx.random()}`, inner)
@@ -196,17 +145,17 @@ export class ReplicaGroup implements ReplicaActorHost {
       node: this.node,
       self: self as unknown as Ref<RoutedCalls>,
       settings,
-      reach: shard => this.#reach(shard),
+      reach: shard => this.#peers.reach(shard),
       copyOf: shard => this.#replicas.get(shard),
-      hostAt: node => this.#peerAt(node)?.ref,
+      hostAt: node => this.#peers.at(node)?.ref,
       sourceOf: key => this.#sourceOf(this.shardOf(key)),
-      isLeaving: node => this.#sites.get(node)?.state === 'leaving',
+      isLeaving: node => this.#peers.isLeaving(node),
       hasStopped: () => this.#isClosed || this.#isExpelled || isEnding(this.#scope, self),
       isMoving: () => this.isPaused,
     }
     this.router = new Router(this.#scope, host, inner, this.actors)
     if (moved !== undefined) this.#unpack(moved)
-    this.#members.set(this.node, this.#isMember, zone)
+    this.#members.set(this.node, this.#isMember, this.#peers.self.zone)
     this.#saveMembers()
     for (const shard of store.shards) this.#ensureReplica(shard)
     for (let shard = 0; shard < settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
@@ -237,10 +186,9 @@ export class ReplicaGroup implements ReplicaActorHost {
     )
     return {
       members: this.#members.table,
-      peers: this.#peers,
+      ...this.#peers.pack(),
       actors: this.actors.refs,
       routes: this.router.pack(),
-      reports: new Map([...this.#summaryReceivers].map(([name, { statuses }]) => [name, statuses])),
       merged: [...this.#merged],
       snapshots,
       standInBytes: this.#standInBytes,
@@ -248,14 +196,12 @@ export class ReplicaGroup implements ReplicaActorHost {
       isDecommissioned: this.#isDecommissioned,
     }
   }
-  #unpack({ peers, reports, actors, merged, snapshots, standInBytes }: MovedGroup): void {
+  #unpack({ actors, merged, snapshots, standInBytes }: MovedGroup): void {
     this.actors.adopt(actors)
-    for (const [name, peer] of peers) this.#peers.set(name, peer)
-    for (const [name, statuses] of reports) this.#summaryReceivers.set(name, new SummaryReceiver(statuses))
     for (const [shard, bytes] of standInBytes) this.#standInBytes.set(shard, bytes)
     for (const [shard, snapshot] of unseal(this.#scope, snapshots) as [number, Snapshot][])
       this.#ensureReplica(shard, snapshot)
-    this.#greetPeers()
+    this.#peers.greet()
     this.#tellMerged(merged)
   }
 
@@ -266,8 +212,8 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#resignation ??= new Resignation({
       ...this.#departing,
       setMember: isMember => this.#setMember(isMember && !this.#isDecommissioned),
-      greetPeers: () => this.#greetPeers(),
-      reportOf: (node, shard) => this.#reportOf(node, shard),
+      greetPeers: () => this.#peers.greet(),
+      reportOf: (node, shard) => this.#peers.reportOf(node, shard),
     })
     return this.#resignation.poll()
   }
@@ -276,8 +222,8 @@ export class ReplicaGroup implements ReplicaActorHost {
     if (name === this.node) {
       this.#isDecommissioned = true
       if (this.#isMember) this.#setMember(false)
-      else this.#greetPeers() // a peer may have missed the resignation
-    } else if (this.#peerAt(name) === undefined) this.#removeMember(name)
+      else this.#peers.greet() // a peer may have missed the resignation
+    } else if (this.#peers.at(name) === undefined) this.#removeMember(name)
   }
   #setMember(isMember: boolean): void {
     if (isMember === this.#isMember) return
@@ -293,7 +239,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       members: this.#members,
       now: () => clock(this.#scope),
       sites: () => sites(this.#scope).filter(({ self }) => !self),
-      hostAt: node => this.#peerAt(node)?.ref,
+      hostAt: node => this.#peers.at(node)?.ref,
     }
   }
 
@@ -306,7 +252,7 @@ export class ReplicaGroup implements ReplicaActorHost {
   async close(isForGood: boolean): Promise<void> {
     this.#isClosed = true
     this.actors.close()
-    for (const { stream } of this.#streams.values()) stream.close()
+    this.#peers.close()
     for (const replica of this.#replicas.values()) this.#closeReplica(replica)
     if (isForGood && !this.#isExpelled) await this.#handOver()
     await this.#store.close()
@@ -361,25 +307,20 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   /** The shards for which this node is the first owner in reach. */
   get leadingShards(): number[] {
-    return [...this.#replicas.keys()].filter(shard => this.#reach(shard).nodes[0] === this.node)
+    return [...this.#replicas.keys()].filter(shard => this.#peers.reach(shard).nodes[0] === this.node)
   }
   withinReach(key: string): number {
-    return this.#reach(this.shardOf(key)).nodes.length
+    return this.#peers.reach(this.shardOf(key)).nodes.length
   }
   #owns(shard: number): boolean {
     return this.#members.ownersOf(shard).includes(this.node)
   }
-  /** What a node has listed for a shard in its last summary. Unlike a replica's record, that shows a dropped replica. */
-  #reportOf(node: string, shard: number): VersionVector {
-    return this.#summaryReceivers.get(node)?.statuses.get(shard)?.seen ?? new Map()
-  }
   #sourceOf(shard: number): string | undefined {
     const replica = this.#replicas.get(shard)
     if (replica !== undefined && !this.#firstCatchUp.has(shard)) return undefined
-    const reachable = [...this.#peers.keys()].filter(name => this.#peerAt(name) !== undefined)
     return furthestAhead(
       replica?.seen ?? new Map(),
-      reachable.map(name => [name, this.#reportOf(name, shard)]),
+      this.#peers.reachable.map(name => [name, this.#peers.reportOf(name, shard)]),
     )
   }
   #ensureReplica(shard: number, snapshot?: Snapshot): Replica<object> {
@@ -392,12 +333,13 @@ export class ReplicaGroup implements ReplicaActorHost {
       node: this.node,
       life: `${this.node}.${this.#incarnation}${(++this.#replicasCreated).toString(36)}`,
       owners: this.#members.ownersOf(shard),
-      reach: this.#reach(shard),
+      reach: this.#peers.reach(shard),
       write,
       effects: {
         changing: () => this.#flushSoon(replica),
-        send: (to, message) => this.#send(to, shard, message),
-        stream: (to, round, answer, content) => this.#stream(to, shard, round, answer, content),
+        send: (to, message) => this.#peers.send(to, shard, message),
+        stream: (to, round, answer, content) =>
+          !this.#isClosed && this.#peers.stream(to, shard, round, answer, content),
         keep: (entries, whole) => {
           if (!this.#owns(shard))
             this.#standInBytes.set(shard, this.#standInFor(shard) + seal(scope, entries).bytes.length)
@@ -412,7 +354,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       time: () => scope.now(),
       chunk: KEYS_PER_MESSAGE,
       messageDelayMs: MESSAGE_DELAY_MS,
-      transferAt: from => this.#transfers.get(from) ?? -Infinity,
+      transferAt: from => this.#peers.transferAt(from),
       values: this.#values,
       saved: snapshot === undefined ? this.#store.load(shard) : { snapshot, entries: [] },
       isFull: () => this.#isFull,
@@ -440,38 +382,6 @@ export class ReplicaGroup implements ReplicaActorHost {
       this.#changing.clear()
     }
   }
-  #send(to: string, shard: number, message: Message): void {
-    try {
-      this.#peerAt(to)?.ref.tell.hear(this.node, shard, message)
-    } catch (error) {
-      // a change that is too large for one message reaches the other node in a catch-up answer
-      if (message.is !== 'change') this.#reportUnsent(to, shard, error)
-    }
-  }
-  #stream(to: string, shard: number, round: string, answer: string, content: CatchUpAnswerWire): boolean {
-    const peer = this.#peerAt(to)
-    if (peer === undefined || this.#isClosed) return false
-    if (this.#streams.get(to)?.to !== peer.ref.id) {
-      this.#streams.get(to)?.stream.close()
-      const { ask } = detached(peer.ref).with({ deadline: Infinity })
-      const stream = new AnswerStream({
-        send: (shard, message) => ask.hear(this.node, shard, message),
-        sizeOf: value => seal(this.#scope, value).bytes.length,
-        failed: (shard, error) => this.#reportUnsent(to, shard, error),
-      })
-      this.#streams.set(to, { to: peer.ref.id, stream })
-    }
-    this.#streams.get(to)!.stream.add(shard, round, answer, content)
-    return true
-  }
-  /** Logs a message that could not be serialized. Other failures mean that the node is lost, or are reported there. */
-  #reportUnsent(to: string, shard: number, error: unknown): void {
-    if (error instanceof NotSendable)
-      this.#scope.log.error(
-        `${this.settings.group}: node '${to}' cannot be sent what it lacks of shard ${shard}`,
-        error,
-      )
-  }
 
   #standInFor(shard: number): number {
     return this.#standInBytes.get(shard) ?? 0
@@ -485,32 +395,13 @@ export class ReplicaGroup implements ReplicaActorHost {
 
   // ── membership ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Returns the host on the named node, or undefined if it is unreachable. */
-  #peerAt(name: string): PeerHost | undefined {
-    const peer = this.#peers.get(name)
-    const site = this.#sites.get(name)
-    const isReachable =
-      peer !== undefined && site?.id === peer.id && site.state !== 'suspect' && !isGone(this.#scope, peer.ref)
-    return isReachable ? peer : undefined
-  }
-  #reach(shard: number): Reach {
-    const isReachable = (name: string): boolean => name === this.node || this.#peerAt(name) !== undefined
-    const members = this.#members.listOf(shard)
-    const nodes = members.filter(isReachable)
-    const owners = this.#members.ownersOf(shard).filter(isReachable).length
-    const resigning = [...this.#peers.keys()].filter(name => !members.includes(name) && isReachable(name))
-    const absent = members.filter(name => !isReachable(name))
-    return { nodes, owners, resigning, absent, isWhole: absent.length === 0 }
-  }
   /** Updates replicas and routes after nodes have joined, left or become unreachable. */
   changed(): void {
-    const cutOff = [...this.#sites].filter(([name, { state }]) => state === 'suspect' && this.#peers.has(name))
-    this.#sites = byName(sites(this.#scope))
     // a node that is lost while it is cut off cannot report the calls that it has run meanwhile
-    if (cutOff.some(([name, { id }]) => this.#sites.get(name)?.id !== id)) this.actors.reportMissed()
+    if (this.#peers.updateSites().hasLostSuspect) this.actors.reportMissed()
     for (const [shard, replica] of this.#replicas) {
       if (this.#owns(shard) && !replica.isOwner) this.#firstCatchUp.begin(shard, clock(this.#scope))
-      replica.reaches(this.#members.ownersOf(shard), this.#reach(shard))
+      replica.reaches(this.#members.ownersOf(shard), this.#peers.reach(shard))
     }
     for (let shard = 0; shard < this.settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
     this.router.changed()
@@ -519,109 +410,56 @@ export class ReplicaGroup implements ReplicaActorHost {
   #warn(): void {
     const { write, group } = this.settings
     const wanted = Math.min(write, this.#members.names.length)
-    const isFew = [...this.#replicas.keys()].some(shard => this.#reach(shard).nodes.length < wanted)
+    const isFew = [...this.#replicas.keys()].some(shard => this.#peers.reach(shard).nodes.length < wanted)
     if (isFew === this.#hasTooFewNodes) return
     this.#hasTooFewNodes = isFew
     if (isFew)
       this.#scope.log.warn(`${group}: fewer than ${wanted} nodes can be reached: changes are kept by those that can`)
     else this.#scope.log.info(`${group}: enough nodes can be reached again`)
   }
-  /**
-   * Looks up the actor that holds this group's replicas on each node where none is known yet, and starts the handshake.
-   */
-  async seek(): Promise<void> {
-    const unknown = [...this.#sites.values()].filter(
-      ({ self, state, id, name }) => !self && state !== 'suspect' && this.#peers.get(nameOf(name))?.id !== id,
-    )
-    await Promise.all(
-      unknown.map(async ({ id, name }) => {
-        const ref = await findHostOn<HostCalls>(this.#ctx, id, this.settings.group)
-        if (ref === undefined || this.#peers.get(nameOf(name))?.id === id) return
-        this.#peers.set(nameOf(name), { id, ref, hasAnswered: false, hearsAll: false })
-        this.#sendHandshake(ref, false)
-      }),
-    )
-  }
-  #sendHandshake(ref: Ref<HostCalls>, isAnswer: boolean): void {
-    ref.tell.meet(this.#self.id, this.node, this.#members.table, isAnswer, true)
-  }
-  /** Sends all peers this node's table and statuses, and asks for theirs. */
-  #greetPeers(): void {
-    const names = [...this.#peers.keys()]
-    this.#announce(names) // first, so that a node knows where the data are by the time that it owns a shard
-    for (const { ref } of names.flatMap(name => this.#peerAt(name) ?? [])) this.#sendHandshake(ref, false)
-    this.#announce(names) // and again, for the replicas that it then creates
+  seek(): Promise<void> {
+    return this.#peers.seek(id => findHostOn<HostCalls>(this.#ctx, id, this.settings.group))
   }
   meet(ref: Ref<HostCalls>, id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll = false): void {
-    const known = this.#peers.get(name)
-    this.#peers.set(name, { id, ref, hasAnswered: isAnswer || (known?.id === id && known.hasAnswered), hearsAll })
-    this.#mergeMembers(members)
-    this.changed()
-    if (isAnswer) return this.#resignation?.onAnswer(name, members)
-    this.#summarySender.forget(name)
-    this.#announce([name])
-    this.#sendHandshake(ref, true)
-    // `seek` skips a peer that has introduced itself, so without this request its answer would never come.
-    if (known?.id !== id && !this.isReady) this.#sendHandshake(ref, false)
+    this.#peers.meet(name, ref, { id, isAnswer, hearsAll }, () => {
+      this.#mergeMembers(members)
+      this.changed()
+    })
+    if (isAnswer) this.#resignation?.onAnswer(name, members)
   }
-  /** True once all reachable nodes have answered the handshake, or the wait for them has timed out. */
   get isReady(): boolean {
-    if (clock(this.#scope) - this.#startedAt > HANDSHAKE_TIMEOUT_MS) return true
-    return [...this.#sites].every(
-      ([name, { self, state }]) => self || state === 'suspect' || this.#peers.get(name)?.hasAnswered === true,
-    )
+    return this.#peers.isReady
   }
   #mergeMembers(members: MemberTable): void {
     const isNew = this.#members.merge(members)
     // a running node is a member until it resigns, even if the others have removed it meanwhile
-    const isOwnRecordNew = this.#members.set(this.node, this.#isMember, this.#self.zone)
+    const isOwnRecordNew = this.#members.set(this.node, this.#isMember, this.#peers.self.zone)
     if (isNew || isOwnRecordNew) this.#saveMembers()
-    if (isOwnRecordNew) this.#greetPeers()
+    if (isOwnRecordNew) this.#peers.greet()
   }
   hear(from: string, shard: number, message: Message): void {
-    if (message.is === 'news' && message.of > 1) this.#transfers.set(from, clock(this.#scope))
+    if (message.is === 'news' && message.of > 1) this.#peers.noteTransfer(from)
     // a node that does not own the shard creates a replica only to store a change for others
     const replica =
       this.#owns(shard) || message.is === 'change' ? this.#ensureReplica(shard) : this.#replicas.get(shard)
     if (replica !== undefined) replica.receive(from, message)
-    else if (message.is === 'has' && message.asks === true) this.#send(from, shard, emptyStatus(message))
+    else if (message.is === 'has' && message.asks === true) this.#peers.send(from, shard, emptyStatus(message))
     if (message.is === 'has') this.router.heard(shard)
   }
   hearAll(from: string, summary: Summary): void {
-    const heard = this.#summaryReceivers.get(from) ?? new SummaryReceiver()
-    this.#summaryReceivers.set(from, heard)
-    const statuses = heard.take(summary)
-    if (statuses === undefined) {
-      const peer = this.#peerAt(from)
-      // a summary was lost: the handshake makes the peer send a full one
-      if (peer !== undefined) this.#sendHandshake(peer.ref, false)
-      return
-    }
+    const statuses = this.#peers.takeSummary(from, summary)
     const { at, of } = summary
     // all replicas on this node share one clock, so the summary's echo of that clock is valid for each of them
     const echo = of === this.#incarnation ? summary.echo : undefined
     for (const [shard, status] of statuses)
       this.hear(from, shard, { is: 'has', ...status, at, echo, of: this.#replicas.get(shard)?.life })
   }
-  /** Sends these nodes the status of every replica on this node. */
-  #announce(names: readonly string[]): void {
-    const peers = names.flatMap(name => {
-      const peer = this.#peerAt(name)
-      return peer === undefined ? [] : [{ name, ...peer }]
-    })
-    const byShard = peers.flatMap(({ name, hearsAll }) => (hearsAll ? [] : [name]))
-    for (const replica of this.#replicas.values()) replica.announce(byShard)
-    this.#summarySender.take(new Map([...this.#replicas].map(([shard, replica]) => [shard, replica.status])))
-    const now = clock(this.#scope)
-    for (const { name, ref, hearsAll } of peers)
-      if (hearsAll) ref.tell.hearAll(this.node, this.#summarySender.next(name, now, this.#summaryReceivers.get(name)))
-  }
 
   // ── periodic work ──────────────────────────────────────────────────────────────────────────────────────────────
 
   async beat(round: number): Promise<void> {
-    this.#removeAbsentMembers()
-    this.#announce([...this.#peers.keys()])
+    this.#peers.expireAbsent(name => this.#removeMember(name))
+    this.#peers.announce()
     this.#resignation?.poll() // a drained node becomes a member again if the others go
     this.#firstCatchUp.review(clock(this.#scope), shard => this.#sourceOf(shard) !== undefined)
     // a node that has resigned keeps its data, as it may return with its disk
@@ -641,24 +479,11 @@ export class ReplicaGroup implements ReplicaActorHost {
     }
     await this.seek()
   }
-  #removeAbsentMembers(): void {
-    const now = clock(this.#scope)
-    for (const name of new Set([...this.#members.names, ...this.#peers.keys()])) {
-      if (this.#sites.has(name)) this.#absentSince.delete(name)
-      else if (!this.#absentSince.has(name)) this.#absentSince.set(name, now)
-      else if (now - this.#absentSince.get(name)! > MEMBER_TIMEOUT_MS) this.#removeMember(name)
-    }
-  }
   #removeMember(name: string): void {
-    this.#absentSince.delete(name)
-    this.#summaryReceivers.delete(name)
-    this.#transfers.delete(name)
-    this.#peers.delete(name)
-    this.#streams.get(name)?.stream.close()
-    this.#streams.delete(name)
+    this.#peers.forget(name)
     if (!this.#members.set(name, false)) return
     this.#saveMembers()
-    for (const { ref } of this.#peers.values()) this.#sendHandshake(ref, true)
+    this.#peers.sendMembers()
     this.changed()
   }
   /** Removes a node that will not come back from the members. Throws InvalidCall if it is unknown or running. */
@@ -667,7 +492,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       throw new InvalidCall(
         `${this.settings.group}: there is no node '${name}'; there are ${this.#members.names.join(', ')}`,
       )
-    if (name === this.node || this.#peerAt(name) !== undefined)
+    if (name === this.node || this.#peers.at(name) !== undefined)
       throw new InvalidCall(`${this.settings.group}: node '${name}' is running: only one that is gone can be replaced`)
     this.#removeMember(name)
   }
@@ -700,12 +525,4 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#merged = new Set()
     for (const key of keys) this.actors.send(key, actor => actor.tell[this.settings.merged!]!())
   }
-}
-
-const nameOf = (name: string): string => (name === '' ? STANDALONE_NODE : name)
-/** A restarted node may be listed beside its earlier incarnation for a moment. The first of the two counts. */
-function byName(all: readonly Site[]): ReadonlyMap<string, Site> {
-  const found = new Map<string, Site>()
-  for (const site of all) if (!found.has(nameOf(site.name))) found.set(nameOf(site.name), site)
-  return found
 }

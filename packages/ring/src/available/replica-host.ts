@@ -24,7 +24,8 @@ import { announceArrival } from './host-arrival.ts'
 import { hostInspection } from './inspection.ts'
 import { DECOMMISSION, type HostRef, type NodeAgent, REPORT } from './maintenance/node-agent.ts'
 import type { Owner } from './owners.ts'
-import { ReplicaGroup, type GroupContext, type HostCalls, type MovedGroup } from './replica-group.ts'
+import type { HostCalls } from './peer-hosts.ts'
+import { ReplicaGroup, type GroupContext, type MovedGroup } from './replica-group.ts'
 import { type AvailableSettings, describeDifference, HOST } from './settings.ts'
 
 interface Init {
