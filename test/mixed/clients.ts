@@ -1,10 +1,10 @@
 // Clients that ask without a pause while nodes come and go: a key of a sharded group, a replicated actor with its data
-// on disk, a lock.
+// on disk, a lock. Others pause, so that the replicated keys that they ask fall asleep.
 //
 // Invariant: each counts along under a name of its own, so a reply that is not one more than the last one tells of a
 // call that was lost, or done twice.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Ref, System } from '@troupe/actors'
+import type { Keyed, Ref, System } from '@troupe/actors'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicas, replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
@@ -12,7 +12,7 @@ import { tally } from './actors.ts'
 
 type Tally = Ref<typeof tally>
 /** What is asked. */
-export type Kind = 'key' | 'account' | 'lock'
+export type Kind = 'key' | 'account' | 'lock' | 'sleeper'
 export interface Findings {
   readonly client: string
   /** How many calls have been answered rightly. */
@@ -23,6 +23,8 @@ export interface Findings {
 const KEY = 'red'
 /** ms between two calls of one kind. */
 const PAUSE = 20
+/** The `idle` of the keys that sleep, and the pause that lets them. Releases before 0.6.0 have no such keys. */
+const [SLEEPER_IDLE_MS, SLEEPER_PAUSE_MS] = [500, 3_000]
 /** ms within which a call must be answered, whatever happens. */
 const PATIENCE = 30_000
 
@@ -49,7 +51,7 @@ export class Clients {
   }
   /** What others see of a client. */
   async read(kind: Exclude<Kind, 'lock'>, client: string): Promise<number> {
-    return await (await this.#actor(kind)).ask.read(client)
+    return await (await this.#actor(kind, client)).ask.read(client)
   }
   /** What the replicas of a key take for their key. */
   async key(): Promise<string | undefined> {
@@ -61,13 +63,24 @@ export class Clients {
     const { voters, replicas: running } = await replicas(await this.#actor('account')).inspect()
     return running.length === 3 && voters.length === 3
   }
+  /** The names of the replicated groups that do not sleep. Asking wakes none. */
+  async awakeGroups(): Promise<string[]> {
+    const { connect, dashboard } = await import('@troupe/actors/dashboard')
+    await using board = await dashboard(this.#system)
+    const { groups } = await connect({ url: board.url }).view('groups')
+    return groups.map(({ group }) => group)
+  }
 
-  async #actor(kind: Exclude<Kind, 'lock'>): Promise<Tally> {
+  async #actor(kind: Exclude<Kind, 'lock'>, client = this.#found.client): Promise<Tally> {
+    if (kind === 'sleeper') return (await this.#sleepers()).at(client).with({ deadline: PATIENCE })
     const ref =
       kind === 'key'
         ? (await this.#system.spawn(sharded(tally, { name: 'keys', shards: 16 }))).at(KEY)
         : await this.#system.spawn(replicated(tally, { name: 'account' }))
     return ref.with({ deadline: PATIENCE })
+  }
+  #sleepers(): Promise<Keyed<typeof tally>> {
+    return this.#system.spawn(sharded(replicated(tally), { name: 'sleepers', shards: 4, idle: SLEEPER_IDLE_MS }))
   }
   async #callOf(kind: Kind): Promise<() => Promise<void>> {
     if (kind === 'lock') return await this.#locking()
@@ -93,7 +106,7 @@ export class Clients {
       while (!this.#isOver) {
         await call()
         done[kind] = (done[kind] ?? 0) + 1
-        await sleep(PAUSE)
+        await sleep(kind === 'sleeper' ? SLEEPER_PAUSE_MS : PAUSE)
       }
     } catch (error) {
       wrong.push(`${client}, ${kind}: ${String(error)}`)

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test as basic } from 'vitest'
-import type { Findings } from './clients.ts'
+import type { Findings, Kind } from './clients.ts'
 import { MixedCluster } from './cluster.ts'
 import { KEYS } from './options.ts'
 import { ADMITTED, checkOut, missing, PREVIEW, programs, V0_1_0 } from './releases.ts'
@@ -82,6 +82,30 @@ describe.for(UPDATES)('nodes of release "$from" give way to those of release "$t
     await check(found, 'account', cluster)
     for (const { done } of found) expect(done.lock).toBeGreaterThan(0)
   })
+})
+
+test('a roll from 0.6.0 and back fails no call to sharded keys, a lock server or sleeping keys', async ({
+  cluster,
+}) => {
+  const kinds = ['key', 'account', 'lock', 'sleeper'] as const
+  for (const name of NAMES) await cluster.start(name, releases['0.6.0'])
+  for (const member of cluster.members) await member.do('begin', kinds)
+  const found: Findings[] = []
+  for (const release of [releases.this, releases['0.6.0']]) {
+    for (const name of NAMES) {
+      found.push(await cluster.stop(name, 'leave'))
+      const next = await cluster.start(name, release)
+      await next.do('begin', kinds)
+      await expect.poll(() => next.do('isWhole'), patient).toBe(true)
+      // The keys of running clients wake again and again. That of the stopped client must meet the next leave asleep.
+      const awake = (): Promise<string[]> => next.do('awakeGroups')
+      await expect.poll(awake, patient).toContainEqual(expect.stringMatching(/^sleepers\/[abc] \d+$/))
+      await expect.poll(awake, patient).not.toContain(`sleepers/${found.at(-1)!.client}`)
+    }
+  }
+  for (const member of cluster.members) found.push(await member.do('end'))
+  for (const kind of ['key', 'account', 'sleeper'] as const) await check(found, kind, cluster)
+  for (const { done } of found) expect(done.lock).toBeGreaterThan(0)
 })
 
 test('wrapped actors keep their options as they move from several threads to a node of 0.2.0', async ({ cluster }) => {
@@ -222,7 +246,7 @@ test.for(UPDATES)('copies merge while nodes of $from give way to those of $to', 
 })
 
 /** What each client was told is what all nodes see. */
-async function check(found: readonly Findings[], kind: 'key' | 'account', cluster: MixedCluster): Promise<void> {
+async function check(found: readonly Findings[], kind: Exclude<Kind, 'lock'>, cluster: MixedCluster): Promise<void> {
   expect(found.flatMap(({ wrong }) => wrong)).toEqual([])
   for (const { client, done } of found) {
     expect(done[kind]).toBeGreaterThan(0)
