@@ -1,6 +1,7 @@
 // Each classic program gives its undisturbed result while its actors move, its keys are evicted, and nodes leave.
 // `search.ts` replays a seed.
 import { describe, expect, test } from 'vitest'
+import { seedsFrom } from '../harness/first-seed.ts'
 import { CLASSICS } from './classics/all.ts'
 import { PLACES, play } from './play.ts'
 
@@ -12,6 +13,6 @@ describe.each(Object.keys(CLASSICS))('%s', name => {
   })
 
   test.each(PLACES)('gives the same on %s that are disturbed', async place => {
-    for (let seed = 0; seed < SEEDS; seed++) await expect(play(place, seed, CLASSICS[name]!)).resolves.toBeUndefined()
+    for (const seed of seedsFrom(0, SEEDS)) await expect(play(place, seed, CLASSICS[name]!)).resolves.toBeUndefined()
   })
 })

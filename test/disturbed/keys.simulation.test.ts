@@ -4,6 +4,7 @@ import { persistent } from '@troupe/actors/persistent'
 import { type Disturbances, simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
+import { seedsFrom } from '../harness/first-seed.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 12)
 const KEYS = ['a', 'b', 'c']
@@ -26,7 +27,7 @@ const GROUPS = {
 
 describe.each(Object.entries(GROUPS))('%s keys', (_, group) => {
   test.each<Disturbances>([{}, { moves: false }])('lose no tell under %j', async disturb => {
-    for (let seed = 0; seed < SEEDS; seed++) {
+    for (const seed of seedsFrom(0, SEEDS)) {
       await simulateNodes(
         seed,
         async cluster => {

@@ -1,9 +1,10 @@
 // The seeded search for broken promises of feeds (oracle.ts), under each host. `SEED=7 … -t persistent` repeats one run.
 import { describe, expect, test } from 'vitest'
+import { firstSeed } from '../harness/first-seed.ts'
 import { HOSTS } from './room.ts'
 import { search } from './search.ts'
 
-const first = Number(process.env['SEED'] ?? 1)
+const first = Number(process.env['SEED'] ?? firstSeed(1))
 const count = Number(process.env['FEED_SEEDS'] ?? ('SEED' in process.env ? 1 : 4))
 
 describe.each(Object.keys(HOSTS))('pages can trust their feeds: %s', host => {

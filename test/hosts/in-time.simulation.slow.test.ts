@@ -5,6 +5,7 @@ import { replicas } from '@troupe/paxos'
 import { describe, expect, test } from 'vitest'
 import { type Host, HOSTS } from '../chaos/time/hosts.ts'
 import { LOADS, MAX_LATE_AFTER_FAILOVER_MS, MAX_LATE_MS, probe, type Probe } from '../chaos/time/probes.ts'
+import { seedsFrom } from '../harness/first-seed.ts'
 
 const SEEDS = Number(process.env['TIME_SEEDS'] ?? LOADS.length)
 const NODES = ['b', 'c', 'd']
@@ -40,7 +41,7 @@ describe.for(Object.entries(HOSTS))('%s', ([, host]) => {
           system.jumpClock(Math.round((2 * system.random() - 1) * HOUR_MS))
       },
     })
-    for (let seed = 0; seed < SEEDS; seed++) expect(await violationsOf(seed, host, plan), `seed ${seed}`).toEqual([])
+    for (const seed of seedsFrom(0, SEEDS)) expect(await violationsOf(seed, host, plan), `seed ${seed}`).toEqual([])
   })
   if (host.isReplicated !== true) return
 
@@ -60,7 +61,7 @@ describe.for(Object.entries(HOSTS))('%s', ([, host]) => {
       }
       return { ms: idleMs + ms, maxLateMs: MAX_LATE_AFTER_FAILOVER_MS, disturb }
     }
-    for (let seed = 0; seed < SEEDS; seed++) expect(await violationsOf(seed, host, plan), `seed ${seed}`).toEqual([])
+    for (const seed of seedsFrom(0, SEEDS)) expect(await violationsOf(seed, host, plan), `seed ${seed}`).toEqual([])
   })
 })
 

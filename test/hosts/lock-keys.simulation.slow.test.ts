@@ -6,6 +6,7 @@ import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { sharded, singleton } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
+import { seedsFrom } from '../harness/first-seed.ts'
 
 const SEEDS = Number(process.env['TIME_SEEDS'] ?? 2)
 const LEASE_MS = 15_000
@@ -50,7 +51,7 @@ test.for(Object.entries(changes))('actors wait in turn at a persistent server wh
       expect(Math.min(second! - first!, third! - second!)).toBeGreaterThanOrEqual(HOLD_MS)
     }
   }
-  for (let seed = 0; seed < SEEDS; seed++) await simulateNodes(seed, run)
+  for (const seed of seedsFrom(0, SEEDS)) await simulateNodes(seed, run)
 })
 
 describe.for([
@@ -75,6 +76,6 @@ describe.for([
       })
       await Promise.all(freed)
     }
-    for (let seed = 0; seed < SEEDS; seed++) await simulateNodes(seed, run)
+    for (const seed of seedsFrom(0, SEEDS)) await simulateNodes(seed, run)
   })
 })

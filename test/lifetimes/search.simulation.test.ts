@@ -1,5 +1,6 @@
 // Random programs keep the promises of checks.ts. SEEDS says how many run; main.ts explains single seeds.
 import { describe, expect, test } from 'vitest'
+import { seedsFrom } from '../harness/first-seed.ts'
 import { execute } from './execute.ts'
 import { generate } from './generate.ts'
 import type { Step } from './program.ts'
@@ -13,7 +14,7 @@ const KNOWN_SEEDS = {
 }
 
 describe.for(['named', 'explicit'] as const)('in the %s style', style => {
-  const seeds = new Set([...KNOWN_SEEDS[style], ...Array.from({ length: SEEDS }, (_, index) => index + 1)])
+  const seeds = new Set([...KNOWN_SEEDS[style], ...seedsFrom(1, SEEDS)])
 
   test.for([...seeds])('the program of seed %i keeps the rules of lifetimes', async seed => {
     const program = generate(seed, style)

@@ -1,5 +1,6 @@
 // Shedding harms no workload. Each runs on each queue, with shedding off and on.
 import { describe, expect, test } from 'vitest'
+import { firstSeed } from '../harness/first-seed.ts'
 import { QUEUE_NAMES, runWorkload, type Tally } from './workload-queues.ts'
 import { workloadOf } from './workloads.ts'
 
@@ -18,7 +19,7 @@ function harmOf(off: Tally, on: Tally): string[] {
 }
 
 describe.each(QUEUE_NAMES)('%s', queue => {
-  const first = QUEUE_NAMES.indexOf(queue) * SEEDS
+  const first = firstSeed(0) + QUEUE_NAMES.indexOf(queue) * SEEDS
   const seeds = ONLY === undefined ? Array.from({ length: SEEDS }, (_, n) => first + n) : [Number(ONLY)]
   for (const seed of seeds) {
     const workload = workloadOf(seed)

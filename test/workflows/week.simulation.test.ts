@@ -2,17 +2,15 @@
 //
 // WEEKS=300 searches for longer, and SEED=17 repeats one week, and prints its diary.
 import { expect, test } from 'vitest'
+import { seedsFrom } from '../harness/first-seed.ts'
 import { liveWeek } from './week/week.ts'
 
 const WEEKS = Number(process.env['WEEKS'] ?? 20)
 const SEED = process.env['SEED']
 
-test.for(SEED === undefined ? Array.from({ length: WEEKS }, (_, n) => n + 1) : [Number(SEED)])(
-  'seed %i',
-  async seed => {
-    const { faults, diary, effects } = await liveWeek(seed)
-    if (SEED !== undefined) console.log(diary.join('\n'))
-    expect(faults).toEqual({})
-    expect(effects.size, 'steps that have taken effect').toBeGreaterThan(0)
-  },
-)
+test.for(SEED === undefined ? seedsFrom(1, WEEKS) : [Number(SEED)])('seed %i', async seed => {
+  const { faults, diary, effects } = await liveWeek(seed)
+  if (SEED !== undefined) console.log(diary.join('\n'))
+  expect(faults).toEqual({})
+  expect(effects.size, 'steps that have taken effect').toBeGreaterThan(0)
+})

@@ -1,6 +1,7 @@
 // Replicated logs under faults: run.ts says what happens in a run, and what has to hold of it. SEEDS in the environment
 // runs more, `pnpm --filter @troupe/paxos simulate --seeds N` as many as one likes.
 import { expect, test, vi } from 'vitest'
+import { seedsFrom } from '../../../test/harness/first-seed.ts'
 import { run, type RunOptions } from './simulation/run.ts'
 
 /** Fewer seeds do not meet every kind of case that the tests require. */
@@ -11,7 +12,7 @@ vi.setConfig({ testTimeout: Math.max(600_000, 200 * SEEDS) })
 
 test('a log under faults: one value a slot, nothing lost or done twice, linearizable; and all comes to an end', () => {
   const sums = { operations: 0, epochs: 0, faults: 0, damages: 0, troubles: 0, restored: 0 }
-  for (let seed = 0; seed < SEEDS; seed++) {
+  for (const seed of seedsFrom(0, SEEDS)) {
     try {
       const ran = run(seed)
       for (const key of Object.keys(sums) as (keyof typeof sums)[]) sums[key] += ran[key]
@@ -28,7 +29,7 @@ test('a log under faults: one value a slot, nothing lost or done twice, lineariz
 })
 
 test('the same holds for replicas that send heartbeats only on demand', () => {
-  for (let seed = 0; seed < SEEDS; seed++) expect(() => run(seed, { isQuiescent: true }), `seed ${seed}`).not.toThrow()
+  for (const seed of seedsFrom(0, SEEDS)) expect(() => run(seed, { isQuiescent: true }), `seed ${seed}`).not.toThrow()
 })
 
 test('the same seed is the same run', () => expect(run(7)).toEqual(run(7)))

@@ -2,6 +2,7 @@
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { available, sharded, stated } from '@troupe/ring'
 import { expect, test } from 'vitest'
+import { seedsFrom } from '../../../test/harness/first-seed.ts'
 import { post } from './fixtures/posts.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 5)
@@ -26,7 +27,7 @@ test.for([
   { nodes: 3, gapMs: 300 },
   { nodes: 12, gapMs: 20 },
 ])('$nodes nodes that open a group $gapMs ms apart answer once the last has opened it', async ({ nodes, gapMs }) => {
-  for (let seed = 1; seed <= SEEDS; seed++)
+  for (const seed of seedsFrom(1, SEEDS))
     await simulateNodes(seed, cluster => expectPromptStart(cluster, gapMs), { nodes, threads: 1, latency: 4 })
 })
 
@@ -40,7 +41,7 @@ async function expectSharedCounts(cluster: SimulatedNodes, copies: number): Prom
 }
 
 test.for([1, 2, 3])('with %i copies, the first calls from all nodes see each other’s changes', async copies => {
-  for (let seed = 1; seed <= SEEDS; seed++)
+  for (const seed of seedsFrom(1, SEEDS))
     await simulateNodes(seed, cluster => expectSharedCounts(cluster, copies), { nodes: 5, threads: 1, latency: 10 })
 })
 
@@ -56,5 +57,5 @@ async function joinYoungGroup(cluster: SimulatedNodes): Promise<void> {
 }
 
 test('a node that joins a group just after its start does not delay calls', async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) await simulateNodes(seed, joinYoungGroup, { nodes: 1, latency: 4 })
+  for (const seed of seedsFrom(1, SEEDS)) await simulateNodes(seed, joinYoungGroup, { nodes: 1, latency: 4 })
 })

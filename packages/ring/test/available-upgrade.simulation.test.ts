@@ -3,10 +3,11 @@ import type { Keyed } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { available, ownersOf, sharded, stated } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
+import { seedsFrom } from '../../../test/harness/first-seed.ts'
 import { post } from './fixtures/posts.ts'
 
 const NEXT_POST = new URL('./fixtures/posts.ts?next', import.meta.url)
-const SEEDS = Array.from({ length: Number(process.env['SEEDS'] ?? 25) }, (_, at) => at + 1)
+const SEEDS = seedsFrom(1, Number(process.env['SEEDS'] ?? 25))
 const SIMULATED = { threads: 1, steps: 2_000_000, askDeadline: 5_000, latency: 4 }
 
 async function fillStandInAndUpgrade(cluster: SimulatedNodes): Promise<void> {

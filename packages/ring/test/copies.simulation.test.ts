@@ -1,9 +1,11 @@
 // The copies of a shard under partitions, crashes, lost disks and older folders, from seeds. SEEDS=5000 looks longer.
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { firstSeed } from '../../../test/harness/first-seed.ts'
 import { type Options, type Report, World, type Wrong } from './copies-world.ts'
 
 const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 600) / 5)
+const FIRST_SEED = firstSeed(1)
 
 /** What was wrong with the first seed of these in which something was. */
 async function first(
@@ -31,7 +33,7 @@ test.each<Options>([{}, { nodes: 3 }, { write: 3, lostDisks: 2 }, { lostDisks: 0
     const add = (report: Report): void => {
       for (const name of Object.keys(sum) as (keyof typeof sum)[]) sum[name] += report[name]
     }
-    expect(await first(1, 1 + SEEDS, options, add)).toBeUndefined()
+    expect(await first(FIRST_SEED, FIRST_SEED + SEEDS, options, add)).toBeUndefined()
     // it has met what it is about
     for (const name of ['changes', 'alone', 'reads', 'dated', 'behind'] as const)
       expect(sum[name], name).toBeGreaterThan(SEEDS)
@@ -43,7 +45,9 @@ test.each<Options>([{ slowAnswers: true }, { strayChanges: true, longNames: true
   'copies end up the same, and short tokens stand for all that was seen: %j',
   async options => {
     let shortened = 0
-    expect(await first(1, 1 + SEEDS, options, report => (shortened += report.shortened))).toBeUndefined()
+    expect(
+      await first(FIRST_SEED, FIRST_SEED + SEEDS, options, report => (shortened += report.shortened)),
+    ).toBeUndefined()
     expect(shortened > SEEDS).toBe(options.longNames === true)
   },
 )

@@ -1,9 +1,11 @@
 // sharded() on several simulated nodes, which are cut off, killed and declared down while all of them send to the same
 // keys. SEEDS=2000 looks longer.
 import { expect, test, vi } from 'vitest'
+import { firstSeed } from '../../../test/harness/first-seed.ts'
 import { absent, runShards } from './shard-program.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 40)
+const FIRST_SEED = firstSeed(1)
 
 vi.mock(import('@troupe/actors/hosting'), async original => {
   const actors = await original()
@@ -28,15 +30,15 @@ async function first(from: number, to: number, chances: Parameters<typeof runSha
 }
 
 test('without a fault each message is handled once, in order, by one actor a key', { timeout: 120_000 }, async () => {
-  expect(await first(1, 1 + SEEDS / 4, { faults: 0, deeds: 60 })).toEqual([])
+  expect(await first(FIRST_SEED, FIRST_SEED + SEEDS / 4, { faults: 0, deeds: 60 })).toEqual([])
 })
 
 /** Runs at least `seeds` seeds, and goes on until each case has been met more often than its floor. */
 async function search(seeds: number, chances: Parameters<typeof runShards>[2], floors: Record<string, number>) {
   const coverage = new Map<string, number>()
   const unmet = (): string[] => Object.keys(floors).filter(name => (coverage.get(name) ?? 0) <= floors[name]!)
-  for (let seed = 1; seed <= seeds || (seed <= 4 * seeds && unmet().length > 0); seed++)
-    expect(await runShards(seed, coverage, chances)).toEqual([])
+  for (let run = 1; run <= seeds || (run <= 4 * seeds && unmet().length > 0); run++)
+    expect(await runShards(FIRST_SEED + run - 1, coverage, chances)).toEqual([])
   return unmet()
 }
 

@@ -18,11 +18,12 @@ import type { Core } from '../../src/core/thread/core.ts'
 import { breaks } from '../fixtures/breaking.ts'
 import { runProgram } from '../simulation-program.ts'
 import type { RunOptions } from '../simulation-run.ts'
+import { firstSeed } from '../../../../test/harness/first-seed.ts'
 import { countMoves } from './counting.ts'
 import { storyOf } from './story.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 1_000)
-const FIRST = Number(process.env['SEED'] ?? 0)
+const FIRST = Number(process.env['SEED'] ?? firstSeed(0))
 const CHUNK = 500
 /** Small programs: what goes wrong between few goes wrong between many. */
 const run = { moves: true, losses: false, budget: 35, steps: 100 }

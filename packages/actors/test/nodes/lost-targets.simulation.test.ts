@@ -3,6 +3,7 @@
 import { behavior, type Ended, type Later, node, NodeLost, type Ref, thread, ThreadLost } from '@troupe/actors'
 import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
+import { seedsFrom } from '../../../../test/harness/first-seed.ts'
 
 const SEEDS = [1, 2, 3]
 const SEARCHED_SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 500) / 10)
@@ -234,7 +235,7 @@ async function askWhileNodesEnd(cluster: SimulatedNodes): Promise<void> {
   expect(outcomes.filter(({ value }) => value === 'open')).toEqual([])
 }
 
-test.each(Array.from({ length: SEARCHED_SEEDS }, (_, n) => n + 1))(
+test.each(seedsFrom(1, SEARCHED_SEEDS))(
   'every ask ends without a deadline, however actors move and nodes end: seed %i',
   seed => simulateNodes(seed, askWhileNodesEnd, { nodes: 4 }),
 )

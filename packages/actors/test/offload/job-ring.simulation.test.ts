@@ -17,6 +17,7 @@ import { JobRunner } from '../../src/runtime/offload/job-runner.ts'
 import { OffloadPool } from '../../src/runtime/offload/offload-pool.ts'
 import type { OffloadRequest, OffloadTask } from '../../src/runtime/offload/offload-protocol.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
+import { seedsFrom } from '../../../../test/harness/first-seed.ts'
 import { interruptedAtomics, type SimulatedThread, World } from './simulated-threads.ts'
 
 vi.mock('node:timers', async () => (await import('./simulated-threads.ts')).timers)
@@ -279,7 +280,7 @@ async function faultsOf(seed: number, seen = new Set<string>()): Promise<string[
 test('each call starts in order and settles once, and fails only for its own cancel or crash', async () => {
   vi.stubGlobal('Atomics', interruptedAtomics(realAtomics, false))
   const seen = new Set<string>()
-  for (let seed = 1; seed <= SEEDS; seed++) expect(await faultsOf(seed, seen), `seed ${seed}`).toEqual([])
+  for (const seed of seedsFrom(1, SEEDS)) expect(await faultsOf(seed, seen), `seed ${seed}`).toEqual([])
   expect([...seen].sort()).toEqual([
     'await',
     'blocked',
