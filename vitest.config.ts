@@ -7,9 +7,10 @@
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { defineConfig, type TestUserConfig } from 'vitest/config'
+import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { grounds, withImports } from './test/harness/built.ts'
+import { isWhollyDeferred, RULES } from './test/harness/deferred.ts'
 import { kindOf, staysOnThread, tierOf } from './test/harness/kinds.ts'
 
 // The compile cache halves the time in which the tests' threads and processes start.
@@ -34,9 +35,8 @@ const SHORT_SEARCH = {
   REPEATS: '3',
   WEEKS: '2',
 }
-/** The same in `pnpm test`. */
-const QUICK_SEARCH = {
-  ...SHORT_SEARCH,
+/** The counts that are lower still in `pnpm test` and in CI. */
+const LOWER_COUNTS = {
   SEEDS: '5',
   SIMULATION_RUNS: '30',
   UPGRADES: '3',
@@ -46,19 +46,27 @@ const QUICK_SEARCH = {
   GRAPHS: '100',
   WEEKS: '1',
 }
+const QUICK_SEARCH = { ...SHORT_SEARCH, ...LOWER_COUNTS }
 
 const textOf = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8')
 const isQuick = (file: string): boolean => tierOf(file) === 'quick'
-const isDefault = (file: string): boolean => isQuick(file) || tierOf(file) === 'medium'
-const READS_COUNT = new RegExp(`process\\.env\\['(${Object.keys(SHORT_SEARCH).join('|')})'\\]`)
+const isMedium = (file: string): boolean => tierOf(file) === 'medium'
+const isSlow = (file: string): boolean => tierOf(file) === 'slow'
+const isDefault = (file: string): boolean => isQuick(file) || isMedium(file)
+function readsAnyOf(counts: object, file: string): boolean {
+  const read = new RegExp(`process\\.env\\['(${Object.keys(counts).join('|')})'\\]`)
+  return withImports(file).some(one => (one === file || !one.includes('/src/')) && read.test(textOf(one)))
+}
 /** Whether the environment says how far the file searches. */
-const isSearch = (file: string): boolean =>
-  isDefault(file) && withImports(file).some(one => !one.includes('/src/') && READS_COUNT.test(textOf(one)))
+const isSearch = (file: string): boolean => isDefault(file) && readsAnyOf(SHORT_SEARCH, file)
+const hasFewerSeedsInCi = (file: string): boolean => isDefault(file) && readsAnyOf(LOWER_COUNTS, file)
 
 interface Mode {
   runs(file: string): boolean
   /** Cuts searches short. A mode without it also gives each test ten minutes. */
   readonly counts?: Readonly<Record<string, string>>
+  /** Runs only the tests that test/deferred.txt keeps in CI, or only the others. */
+  readonly selection?: 'kept' | 'deferred'
   readonly globalSetup?: string
   /** A setup file that rewrites sources as they load. All tests then run on the sources. */
   readonly loader?: string
@@ -72,11 +80,27 @@ const MODES: Record<string, Mode> = {
     loader: 'test/tools/mutant-loader.ts',
   },
   test: { runs: isDefault, counts: SHORT_SEARCH },
-  slow: { runs: file => tierOf(file) === 'slow' },
+  slow: { runs: isSlow },
   search: { runs: isSearch },
   long: { runs: file => !isDefault(file) || isSearch(file) },
   /** The nodes of the files that you name connect over NATS. */
   nats: { runs: () => true, globalSetup: NATS_SERVER },
+}
+/** Modes whose parts have different settings, but share one build. With `quick`, they cover `test` and `slow`. */
+const COMBINED_MODES: Record<string, Record<string, Mode>> = {
+  ci: {
+    medium: { runs: file => isMedium(file) && !isWhollyDeferred(file), counts: QUICK_SEARCH, selection: 'kept' },
+    slow: { runs: file => isSlow(file) && !isWhollyDeferred(file), counts: {}, selection: 'kept' },
+  },
+  deferred: {
+    search: { runs: hasFewerSeedsInCi, counts: SHORT_SEARCH },
+    medium: {
+      runs: file => isMedium(file) && RULES.has(file) && !hasFewerSeedsInCi(file),
+      counts: SHORT_SEARCH,
+      selection: 'deferred',
+    },
+    slow: { runs: file => isSlow(file) && RULES.has(file), selection: 'deferred' },
+  },
 }
 
 /** Node.js loads the files itself and caches what it compiles, in half the time of Vite. Their URLs get a query. */
@@ -113,17 +137,33 @@ function groupOf(file: string): Group {
   return textOf(file).includes("inject('packed')") ? 'published' : 'workspace'
 }
 
-function project(mode: Mode, group: Group, ground: (typeof grounds)[number], include: string[]): object {
+/** A mode without counts runs all tests of threads and processes in one group, with one worker for each core. */
+const LAST_GROUP = 4
+
+function project(
+  prefix: string,
+  mode: Mode,
+  group: Group,
+  ground: (typeof grounds)[number],
+  include: string[],
+): object {
   const { groupOrder, ...settings } = GROUPS[group]
   const { conditions } = ground
   const test = {
     ...settings,
     ...(group === 'packages' && conditions.length === 0 && NATIVE), // each of these tests loads 300 files
     ...(mode.counts === undefined && { testTimeout: 600_000, maxWorkers: '100%', maxConcurrency: 2 }),
-    setupFiles: ['setupFiles' in settings ? settings.setupFiles : [], 'test/harness/seed.ts', mode.loader ?? []].flat(),
-    name: `${group} on ${ground.name}`,
+    ...(include.some(isSlow) && { maxConcurrency: 2 }),
+    setupFiles: [
+      'setupFiles' in settings ? settings.setupFiles : [],
+      'test/harness/seed.ts',
+      mode.selection === undefined ? [] : 'test/harness/select-tests.ts',
+      mode.loader ?? [],
+    ].flat(),
+    provide: { selection: mode.selection },
+    name: `${prefix}${group} on ${ground.name}`,
     include,
-    sequence: { groupOrder: mode.counts === undefined ? Math.min(groupOrder, 2) : groupOrder },
+    sequence: { groupOrder: mode.counts === undefined && groupOrder > 1 ? LAST_GROUP : groupOrder },
     env: {
       ...Object.fromEntries(Object.entries(mode.counts ?? {}).filter(([name]) => !(name in process.env))),
       NODE_OPTIONS: conditions.map(condition => `--conditions=${condition}`).join(' '), // for processes that tests start
@@ -151,23 +191,31 @@ class ProcessesFirst extends BaseSequencer {
   }
 }
 
-const ONE_SCREEN: TestUserConfig = { reporters: ['test/harness/one-screen.ts'], experimental: { diagnostics: false } }
-
-export default defineConfig(({ mode: name }) => {
-  const mode = MODES[/^(development|production)$/.test(name) ? 'test' : name] // knip reads this file in Vite's modes
-  if (mode === undefined) throw new Error(`there is no mode '${name}'; there are ${Object.keys(MODES).join(', ')}`)
+function projectsOf(mode: Mode, prefix = ''): object[] {
   const onSources = { name: 'sources', tests: grounds.flatMap(ground => ground.tests), conditions: [] }
-  const projects = (mode.loader === undefined ? grounds : [onSources]).flatMap(ground => {
+  return (mode.loader === undefined ? grounds : [onSources]).flatMap(ground => {
     const groups = Map.groupBy(
       ground.tests.filter(file => mode.runs(file)),
       groupOf,
     )
-    return Array.from(groups, ([group, files]) => project(mode, group, ground, files))
+    return Array.from(groups, ([group, files]) => project(prefix, mode, group, ground, files))
   })
+}
+
+function projectsNamed(name: string): object[] {
+  const [mode, parts] = [MODES[name], COMBINED_MODES[name]]
+  if (mode !== undefined) return projectsOf(mode)
+  if (parts !== undefined) return Object.entries(parts).flatMap(([label, part]) => projectsOf(part, `${label} `))
+  throw new Error(`there is no mode '${name}'; there are ${Object.keys({ ...MODES, ...COMBINED_MODES }).join(', ')}`)
+}
+
+export default defineConfig(({ mode: name }) => {
+  const projects = projectsNamed(/^(development|production)$/.test(name) ? 'test' : name) // knip uses Vite's modes
   const sequence = { sequencer: ProcessesFirst }
-  if (name === 'quick') return { test: { ...ONE_SCREEN, projects, sequence } }
+  const onScreen = name === 'quick' ? 'test/harness/one-screen.ts' : 'default'
+  const experimental = name === 'quick' ? { diagnostics: false } : {}
   // .ci/run reads the counts and the times from this report
-  const reporters = process.env['CI'] ? ['default', 'json'] : ['default']
+  const reporters = process.env['CI'] ? [onScreen, 'json'] : [onScreen]
   const outputFile = { json: `node_modules/.cache/vitest-${name}.json` }
-  return { test: { reporters, outputFile, projects, sequence } }
+  return { test: { reporters, outputFile, experimental, projects, sequence } }
 })

@@ -1,4 +1,4 @@
-# Runs everything on Linux, and the quick tests on macOS and Windows. nightly.yml runs what takes longer.
+# Runs .ci/run on Linux, and the quick tests on macOS and Windows. nightly.yml runs what takes longer.
 name: CI
 
 on:
@@ -21,7 +21,7 @@ jobs:
     container:
       image: node:24-bookworm
       options: --init --shm-size=1g
-    timeout-minutes: 45
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
         with:

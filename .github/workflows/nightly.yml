@@ -5,6 +5,9 @@ on:
   schedule:
     - cron: '17 2 * * *'
   workflow_dispatch:
+    inputs:
+      first-seed:
+        description: The FIRST_SEED that an earlier run has printed. Empty means a random one.
 
 permissions:
   contents: read
@@ -42,3 +45,5 @@ jobs:
       - run: .ci/programs
       - run: npx --yes pnpm@12.21.0 install --frozen-lockfile
       - run: .ci/long ${{ matrix.step }}
+        env:
+          FIRST_SEED: ${{ inputs.first-seed }}

@@ -13,12 +13,17 @@ let printed = ''
 afterAll(() => project[Symbol.dispose]())
 beforeAll(async () => {
   printed = (await node([COMMAND, 'create', 'My App'], { ...inProject, cwd: project.parent })).stdout
-  await project.run('npm install')
 }, TIMEOUT_MS)
+let installation: Promise<string> | undefined
+const install = (): Promise<string> => (installation ??= project.run('npm install'))
 
-test('a name with a space gives a valid package, which refers to nothing outside its folder', () => {
+test('a name with a space gives a valid package', () => {
   expect(printed).toContain("  cd 'My App'\n  npm install\n  npm run dev\n")
   expect(JSON.parse(project.read('package.json'))).toMatchObject({ name: 'my-app' })
+})
+
+test('after `npm install`, the package refers to nothing outside its folder', async () => {
+  await install()
   expect(project.read('package-lock.json')).not.toMatch(/"file:(?!vendor\/)|"link"/)
 })
 
@@ -38,11 +43,13 @@ test.for([
 
 // The workspace lacks the template's libraries, so only here do the compiler and the linter know all types.
 test('its types, its tests and the lint rules of this repository pass', async () => {
+  await install()
   expect(await project.run('npm test')).toMatch(/Tests +3 passed/)
   await run('oxlint', ['--config', join(root, '.oxlintrc.jsonc'), '--deny-warnings', 'src', 'web', 'test'], inProject)
 })
 
 test('the login, the cart and an order outlive a change of the code and a kill of the server', async () => {
+  await install()
   await using dev = await project.develop('npm run dev')
   await using browser = await openBrowser()
   async function restart(mark: string): Promise<void> {

@@ -1,9 +1,9 @@
 // The name of a test file says what the file starts and when it runs: `NAME[.KIND][.TIER].test.ts`.
-// CONTRIBUTING.md has the table. vitest.config.ts makes its projects from this, so no list of files is kept anywhere.
+// CONTRIBUTING.md has the table. vitest.config.ts makes its projects from this.
 
 /** `pure` and `simulation` start no thread and no process. test/harness/stay-on-thread.ts enforces that. */
 export type Kind = 'pure' | 'simulation' | 'threads' | 'processes'
-/** `quick`: in `pnpm test`. `medium`: added by `test:all`. `slow`: in each run of CI. `long`: in .ci/long. */
+/** `quick`: in `pnpm test`. `medium`: added by `test:all`. `slow`: in `test:slow`. `long`: in .ci/long. */
 export type Tier = 'quick' | 'medium' | 'slow' | 'long'
 
 const NAME = /(?:[./](simulation|threads|processes))?(?:\.(quick|medium|slow|long))?\.test\.ts$/

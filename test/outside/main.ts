@@ -3,7 +3,7 @@
 //
 //   node test/outside/main.ts            all of them, but those for Windows
 //   node test/outside/main.ts windows    those for Windows; they need Wine
-//   node test/outside/main.ts smoke      one of each kind
+//   node test/outside/main.ts smoke      a quick sample
 //   node test/outside/main.ts tsx next   those, by name
 // Invariants: nothing of the workspace is in reach of a set-up but its Node.js; set-ups with the same packages share
 // their installation, and nothing else. The last line is `N passed, N failed`; the folder of one that failed stays, to

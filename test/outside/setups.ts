@@ -8,7 +8,7 @@ import { guides } from './guides.ts'
 
 export interface SetUp {
   readonly name: string
-  /** One of each kind, which takes little time: CI runs these each time. */
+  /** A sample that takes little time: CI runs these each time. */
   readonly smoke?: true
   /** The version of Node.js, from npm; the workspace's own by default. */
   readonly node?: string
@@ -140,7 +140,6 @@ export const setups: readonly SetUp[] = [
   },
   {
     name: 'cluster-of-22-and-26',
-    smoke: true,
     node: '22',
     files: { 'pair.js': 'pair.js' },
     run: 'OTHER_NODE=$(which node) $WORKSPACE_NODE pair.js',
@@ -229,7 +228,6 @@ export const setups: readonly SetUp[] = [
   },
   {
     name: 'jest',
-    smoke: true,
     install: [JEST],
     files: { ...COUNTER, 'counter.test.js': 'jest.test.js' },
     run: 'NODE_OPTIONS=--experimental-vm-modules jest 2>&1',
@@ -277,7 +275,6 @@ export const setups: readonly SetUp[] = [
   // Yarn's Plug'n'Play: packages stay in their archives
   {
     name: 'yarn',
-    smoke: true,
     install: [YARN],
     files: NODE_FILES,
     run: [
