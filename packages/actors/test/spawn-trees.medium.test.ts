@@ -1,6 +1,6 @@
 // Trees of short-lived actors: few of them are alive at a time, and nobody has to wait for the end of a tree.
 import { expect, test } from 'vitest'
-import { MAX_ACTORS_IN_SPAWN_ORDER, STARTS_PER_SHALLOWEST } from '../src/core/turns/spawn-tree.ts'
+import { MAX_ACTORS_IN_SPAWN_ORDER, STARTS_PER_SHALLOWEST } from '../src/core/turns/scheduling/spawn-tree.ts'
 import { behavior, createSystem, type Ref, type System } from '../src/index.ts'
 
 const PATIENT = { timeout: 20_000 }

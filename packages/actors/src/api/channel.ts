@@ -3,7 +3,7 @@
 // A channel has Go's semantics, on whichever threads its ends are. `send` waits while it is full, and `receive` while
 // it is empty. With capacity 0 the two rendezvous. Values are copied, as in messages. An end can be sent anywhere, also
 // over a channel.
-import type { ValuesOptions } from '../core/channels/prefetch.ts'
+import type { ValuesOptions } from '../core/channels/remote/prefetch.ts'
 import type { WaitOptions } from '../core/channels/wait-options.ts'
 import type { Moved } from './transfer.ts'
 import type { Case } from './select.ts'

@@ -1,8 +1,8 @@
 // The public API of `select`, which waits for several cases at once and lets exactly one of them happen.
 //
-// Invariant: this file holds no logic. The cases are in core/channels/cases.ts, and core/channels/select.ts picks one.
-import { type Cases, PromiseCase, TimeCase } from '../core/channels/cases.ts'
-import { selectFrom, tryFrom } from '../core/channels/select.ts'
+// Invariant: this file holds no logic. The cases are in core/channels/select/cases.ts, and core/channels/select/select.ts picks one.
+import { type Cases, PromiseCase, TimeCase } from '../core/channels/select/cases.ts'
+import { selectFrom, tryFrom } from '../core/channels/select/select.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 
 /**

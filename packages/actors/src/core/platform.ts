@@ -178,11 +178,11 @@ export interface Platform {
   readonly turnWords?: Int32Array | undefined
   /**
    * Shared memory in which threads atomically decide which case wins a Go-style `select` over channels on several
-   * threads (core/channels/claims.ts). The next field is the index of this thread's section.
+   * threads (core/channels/select/claims.ts). The next field is the index of this thread's section.
    */
   readonly claims: Int32Array
   readonly slot: number
-  /** Shared memory that shows how full the channels of this process are (core/channels/gauge.ts). */
+  /** Shared memory that shows how full the channels of this process are (core/channels/remote/gauge.ts). */
   readonly gauges?: Int32Array
   /** The tables of method names and protocols. All threads number them identically. */
   readonly methods: Symbols

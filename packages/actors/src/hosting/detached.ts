@@ -3,17 +3,23 @@
 // Invariant: the ref decides on whose behalf that is: the actor that holds the ref, or no actor.
 import type { ActorRef, AskLimits } from '../core/actors/ref.ts'
 import type { Core } from '../core/thread/core.ts'
-import { cancellationOf } from '../core/turns/cancellable-ask.ts'
+import { cancellationOf } from '../core/turns/cancellation/cancellable-ask.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import { deferRelease, releaseFor } from '../core/supervision/life-end.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
-import { type KeptWork, onArrival, onDeparture, purposeOfPacking, type WorkTransfer } from '../core/turns/kept-work.ts'
+import {
+  type KeptWork,
+  onArrival,
+  onDeparture,
+  purposeOfPacking,
+  type WorkTransfer,
+} from '../core/turns/work/kept-work.ts'
 import { openTurns } from '../core/turns/turn.ts'
-import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/under-way.ts'
-import { waitNode } from '../core/turns/waits.ts'
+import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/work/under-way.ts'
+import { waitNode } from '../core/turns/cancellation/waits.ts'
 import { runningCode, runWith } from '../core/actors/running-code.ts'
 
 /**

@@ -24,7 +24,7 @@ import { type HostedValue, opening } from '../core/context/opening.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
 import { KeyedRefs, ROUTE, RoutedRef } from '../core/actors/keyed-ref.ts'
 import { HostKeyRef } from '../core/actors/host-key-ref.ts'
-import { Intake } from '../core/turns/intake.ts'
+import { Intake } from '../core/turns/queues/intake.ts'
 import { groupOf } from '../core/groups/thread.ts'
 import {
   type AnyBehavior,

@@ -8,7 +8,7 @@ import type { BehaviorValue, Handler, Started } from '../core/behaviors/definiti
 import type { ActorId } from '../core/errors.ts'
 import { hasWork } from '../core/supervision/idle.ts'
 import type { Cell } from '../core/turns/cell.ts'
-import type { Mailbox } from '../core/turns/mailbox.ts'
+import type { Mailbox } from '../core/turns/queues/mailbox.ts'
 import type { ActorTransactions, RunningSteps } from '../core/turns/transactions.ts'
 import * as turns from '../core/turns/turns.ts'
 import { LARGE_COMMIT_CHARS } from '../hosting/overload/write-budget.ts'

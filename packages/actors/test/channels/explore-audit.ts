@@ -3,7 +3,7 @@
 // Of each pair that met at a channel both say so, or, where a thread was lost, one may have failed instead; nobody
 // waits for what is there, nor for what only a lost thread could have given; who does not wait any more has left
 // nothing behind.
-import { CLAIMS_PER_THREAD } from '../../src/core/channels/claims.ts'
+import { CLAIMS_PER_THREAD } from '../../src/core/channels/select/claims.ts'
 import type { Waiter, WaitQueue } from '../../src/core/channels/waiter.ts'
 import type { Course, Fate, Operation } from './explore-course.ts'
 import { chanOf, valueOf } from './explore-world.ts'

@@ -5,7 +5,7 @@
 import type { Channel } from '../../src/api/channel.ts'
 import { Channel as End } from '../../src/core/channels/ends.ts'
 import type { Home } from '../../src/core/channels/home.ts'
-import { CLAIMS_PER_THREAD } from '../../src/core/channels/claims.ts'
+import { CLAIMS_PER_THREAD } from '../../src/core/channels/select/claims.ts'
 import { after, type Case, select } from '../../src/api/select.ts'
 import type { Done, System } from './explore.ts'
 import { touches } from './explore-atomics.ts'

@@ -1,7 +1,7 @@
 // What has been found wrong with channels where numbers grow past what fits in 32 bits, each as the shortest scenario
 // that shows it.
 import { describe, expect, test } from 'vitest'
-import type { Proxy } from '../../src/core/channels/proxy.ts'
+import type { Proxy } from '../../src/core/channels/remote/proxy.ts'
 import { chanOf, type Cores, onCores } from './cores.ts'
 
 const range = (n: number): number[] => Array.from({ length: n }, (_, i) => i)

@@ -3,7 +3,7 @@
 //
 // Invariants: what is collected can be: no code of its thread has it, so none waits at it, and no other thread needs
 // its home. Between its end and the moment when that is found out another may take its place, as with weak references.
-import { ChannelEntry } from '../../src/core/channels/entries.ts'
+import { ChannelEntry } from '../../src/core/channels/remote/entries.ts'
 import type { Chan } from '../../src/core/channels/channel.ts'
 
 export class Collection {

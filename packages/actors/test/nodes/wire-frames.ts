@@ -2,7 +2,7 @@
 // as they come to a hub; or between its threads, made by the real Outbound, with their arguments transcoded. And the
 // sender's tables.
 //
-// Claims (core/channels/claims.ts) never leave a process, so frames that carry one are left out.
+// Claims (core/channels/select/claims.ts) never leave a process, so frames that carry one are left out.
 import { vi } from 'vitest'
 import { callSchemas, callNames } from '../../src/core/thread/call-table.ts'
 import * as channel from '../../src/core/frames/channel-frame.ts'

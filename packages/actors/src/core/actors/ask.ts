@@ -76,7 +76,7 @@ class AskHooks {
   /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
   lateNumber = -1
   reportsLateReply = false
-  /** The threads that have had the ask for a cancellable handler (core/turns/cancellations.ts). */
+  /** The threads that have had the ask for a cancellable handler (core/turns/cancellation/cancellations.ts). */
   followers = NO_THREADS
 }
 const NO_THREADS: readonly number[] = []

@@ -3,7 +3,7 @@
 // - Outbox: the turn ends with a checkpoint, which must be written first.
 // - Transaction: the actor is persistent, and its turn must be stored first. An ask does not flush this outbox.
 // - Fence: the actor has just moved here, and its earlier messages to the same target must arrive first.
-// - Nested ask: its handler may still pipe it, which changes the deadline in its frame (core/turns/background.ts).
+// - Nested ask: its handler may still pipe it, which changes the deadline in its frame (core/turns/work/background.ts).
 //
 // Invariant: no message overtakes an earlier one of the same actor, except that the asks of a persistent actor overtake
 // the tells of their own turn. `extra.holds` lets other actors skip these checks.

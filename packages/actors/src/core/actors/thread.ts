@@ -60,7 +60,7 @@ export interface ActorThread extends BehaviorThread {
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown>
   /** Forwards a message that `owner` has received, in order with the owner's tells. Throws NotSendable. */
   forward(to: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void
-  /** Sends the asks that wait for `sender`'s handler to yield (core/turns/background.ts). */
+  /** Sends the asks that wait for `sender`'s handler to yield (core/turns/work/background.ts). */
   sendHeldAsks(sender: LiveActor): void
   /** Resolves the pending ask that has this number on the asking thread `thread`. */
   replyTo(thread: number, number: number, value: unknown): void

@@ -15,7 +15,7 @@ import { LONG_TURN_MS } from './cost-model.ts'
 import { isWorthMoving } from './move-cost.ts'
 import type { Parting } from './notices.ts'
 import type { BalanceThread } from './thread.ts'
-import { hasWorkUnderWay } from '../turns/under-way.ts'
+import { hasWorkUnderWay } from '../turns/work/under-way.ts'
 import { backoffMs } from '../../client/backoff.ts'
 
 /**

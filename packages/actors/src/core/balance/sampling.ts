@@ -2,7 +2,7 @@
 //
 // Each sampled turn represents `#step` turns, chosen so that a round has about SAMPLES_PER_ROUND samples. The gap
 // between samples is random, so periodic turns cause no bias. The scheduler counts the gap together with its clock
-// checks (core/turns/scheduler.ts), so an unsampled turn has no extra cost.
+// checks (core/turns/scheduling/scheduler.ts), so an unsampled turn has no extra cost.
 //
 // Invariants:
 // - Memory is bounded, and a sample allocates nothing.
@@ -14,7 +14,7 @@ import type { Cell } from '../turns/cell.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import { isMovable } from '../moving/departures.ts'
 import { HeavyHitters } from './heavy-hitters.ts'
-import type { TurnObserver, TurnSampler } from '../turns/scheduler.ts'
+import type { TurnObserver, TurnSampler } from '../turns/scheduling/scheduler.ts'
 import type { Turn } from '../turns/turn.ts'
 import type { BalanceThread } from './thread.ts'
 

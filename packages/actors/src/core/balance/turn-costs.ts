@@ -7,7 +7,7 @@
 //   shorter ones.
 // - A handler computes from the time that its gains add up to a proof, until its losses have used them up.
 import type { Cell } from '../turns/cell.ts'
-import type { Mailbox } from '../turns/mailbox.ts'
+import type { Mailbox } from '../turns/queues/mailbox.ts'
 import { METHOD_SHIFT } from '../frames/message.ts'
 import { gainApart, PROOF_MS } from './cost-model.ts'
 

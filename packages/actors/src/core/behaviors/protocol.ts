@@ -24,7 +24,7 @@ export interface Method {
   readonly interleave: boolean
   /** True if the handler may run concurrently with other readonly turns. */
   readonly readonly: boolean
-  /** True if the handler follows its caller's cancellation (core/turns/cancellable-ask.ts). */
+  /** True if the handler follows its caller's cancellation (core/turns/cancellation/cancellable-ask.ts). */
   readonly cancellable: boolean
   /** The time limit of the handler's turn in ms. Undefined selects the system's limit. */
   readonly limit: number | undefined

@@ -4,14 +4,14 @@
 // - Like a ref, an end belongs to the actor that received it. Values received through it belong to that actor, and
 //   waits on it end with the actor's incarnation.
 // - A copy of an end, for another actor or thread, refers to the same channel.
-import { ChannelCase, TimeCase } from './cases.ts'
+import { ChannelCase, TimeCase } from './select/cases.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type Chan, OVERFLOWS, type Received } from './channel.ts'
-import type { ChannelDescriptor } from './entries.ts'
-import { BOTH_SIDES, RECEIVES, SENDS } from './sides.ts'
-import { channelOfEnd, Holders } from './holders.ts'
-import { performWithin } from './limited-wait.ts'
-import { type Prefetcher, prefetcherOf, type ValuesOptions } from './prefetch.ts'
+import type { ChannelDescriptor } from './remote/entries.ts'
+import { BOTH_SIDES, RECEIVES, SENDS } from './moves/sides.ts'
+import { channelOfEnd, Holders } from './moves/holders.ts'
+import { performWithin } from './select/limited-wait.ts'
+import { type Prefetcher, prefetcherOf, type ValuesOptions } from './remote/prefetch.ts'
 import { cancelProducer } from './stream.ts'
 import { limitsWait, type WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'

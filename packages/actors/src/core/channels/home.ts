@@ -8,15 +8,15 @@
 // - A case of a select is chosen before it is completed (claims.ts). A case that another home has claimed is skipped
 //   and retried later. A case whose select has completed leaves the queue.
 import { withTimeout } from '../timeout.ts'
-import { RingQueue } from '../turns/ring-queue.ts'
+import { RingQueue } from '../turns/queues/ring-queue.ts'
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { goneError } from './errors.ts'
 import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
-import { type Loan, stopPrefetches } from './loans.ts'
-import type { ChannelPeers } from './peers.ts'
-import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
-import type { Room } from './room.ts'
-import { RECEIVES, SENDS } from './sides.ts'
+import { type Loan, stopPrefetches } from './remote/loans.ts'
+import type { ChannelPeers } from './remote/peers.ts'
+import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './remote/readiness.ts'
+import type { Room } from './remote/room.ts'
+import { RECEIVES, SENDS } from './moves/sides.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 

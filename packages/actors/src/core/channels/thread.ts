@@ -1,9 +1,9 @@
 // The interface that channels require of their thread.
 import type { Cell } from '../turns/cell.ts'
 import type { Channels } from './channels.ts'
-import type { Claims } from './claims.ts'
+import type { Claims } from './select/claims.ts'
 import type { DeadLetters } from '../actors/dead-letters.ts'
-import type { ChannelState, ForwardingRecord } from './relocation.ts'
+import type { ChannelState, ForwardingRecord } from './moves/relocation.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 import type { Chan } from './channel.ts'

@@ -7,7 +7,7 @@
 //   replacements form no cycle.
 // - A thread that is unreachable until the deadline learns the replacement from other threads (node-down.ts).
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
-import { handOver, type HandoverStep } from '../channels/handover.ts'
+import { handOver, type HandoverStep } from '../channels/moves/handover.ts'
 import { Drain, type ThreadDrainResult } from './drain.ts'
 import { decodeList, joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
 import { type ActorId, isLoss, NodeRefused, SystemClosed } from '../errors.ts'

@@ -12,7 +12,7 @@ import { childrenOf } from '../supervision/started-goroutines.ts'
 import { roleOf } from '../supervision/work-rules.ts'
 import { withTimeout } from '../timeout.ts'
 import type { Cell } from '../turns/cell.ts'
-import { managesOwnWork } from '../turns/under-way.ts'
+import { managesOwnWork } from '../turns/work/under-way.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** An actor that could not be moved off the node, and the reason. */

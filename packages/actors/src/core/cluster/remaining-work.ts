@@ -3,7 +3,7 @@
 //
 // Invariant: core/supervision/work-rules.ts says who waits for which kind. Only a leave cuts, since a drained node keeps
 // running.
-import { isStillRead } from '../channels/handover.ts'
+import { isStillRead } from '../channels/moves/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { cutGoroutine, cutLeftWork, cutTurns, overtimeMs, reportCut } from '../supervision/cuts.ts'
 import type { Round } from '../supervision/emptying.ts'
@@ -11,7 +11,7 @@ import { warnOfDropped } from '../supervision/standing-work.ts'
 import { type RemainingKind, roleOf, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
-import { hasWorkUnderWay, managesOwnWork, type Work, type WorkKind, workOf } from '../turns/under-way.ts'
+import { hasWorkUnderWay, managesOwnWork, type Work, type WorkKind, workOf } from '../turns/work/under-way.ts'
 import type { ClusterThread } from './thread.ts'
 
 export const NODE_LEAVES = 'its node leaves the cluster'

@@ -7,13 +7,13 @@
 // - All exclusive turns share one context. Each interleaved, readonly or cancellable turn has its own.
 // - Timers, watches and pipes name a handler and hold data. They never hold a closure.
 import { hookRunOf } from '../supervision/started-goroutines.ts'
-import { noteSelfStop } from '../channels/kept-senders.ts'
+import { noteSelfStop } from '../channels/moves/kept-senders.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Identity } from '../actors/caller.ts'
 import { readCaller } from '../behaviors/shared-ask.ts'
 import type { KeyedRefs } from '../actors/keyed-ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
-import type { CancellableAsk } from '../turns/cancellable-ask.ts'
+import type { CancellableAsk } from '../turns/cancellation/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { InvalidCall, describeValue, TurnEnded } from '../errors.ts'
 import { UserTimer } from '../turns/self-calls.ts'
@@ -23,12 +23,12 @@ import { DeferredReply } from '../actors/deferred-reply.ts'
 import { pipe } from './pipe.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import type { Turn } from '../turns/turn.ts'
-import { INCARNATION_ENDED, movedOnError } from '../turns/waits.ts'
+import { INCARNATION_ENDED, movedOnError } from '../turns/cancellation/waits.ts'
 import * as deathWatch from '../supervision/death-watch.ts'
 import { threadOf, scopeOwner } from './thread.ts'
 import { handlesMessage, noteOrigin } from '../supervision/standing-work.ts'
-import { recordOf } from '../turns/under-way.ts'
-import { shieldOf } from '../turns/shields.ts'
+import { recordOf } from '../turns/work/under-way.ts'
+import { shieldOf } from '../turns/cancellation/shields.ts'
 
 /** The fields of a context that are created on first use. */
 interface LazyFields {

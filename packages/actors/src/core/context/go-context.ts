@@ -20,11 +20,11 @@ import { TimerNode } from '../timers.ts'
 import { pendingStop, rejectAsEnded } from '../channels/waiter.ts'
 import { threadOf, scopeOwner } from './thread.ts'
 import { goSupervised, type SupervisedTask } from './supervised-task.ts'
-import { INCARNATION_ENDED, type WaitNode } from '../turns/waits.ts'
-import type { CancelScope } from '../turns/cancel-scope.ts'
-import { signalOf } from '../channels/select.ts'
-import { markHandled, paced } from '../turns/paced-rejections.ts'
-import { shieldOf, Shields, warnOfLateShield } from '../turns/shields.ts'
+import { INCARNATION_ENDED, type WaitNode } from '../turns/cancellation/waits.ts'
+import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
+import { signalOf } from '../channels/select/select.ts'
+import { markHandled, paced } from '../turns/cancellation/paced-rejections.ts'
+import { shieldOf, Shields, warnOfLateShield } from '../turns/cancellation/shields.ts'
 
 export class GoContext extends ActorScope {
   readonly #context: Context

@@ -17,14 +17,14 @@ import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { harmlessEnds } from '../supervision/cuts.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
 import type { Cell } from '../turns/cell.ts'
-import type { WaitNode } from '../turns/waits.ts'
+import type { WaitNode } from '../turns/cancellation/waits.ts'
 import type { GoContext } from './go-context.ts'
 import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
 import { go, newMailbox, Task } from './task.ts'
 import { watchForCycle } from './task-cycle.ts'
 import { type ScopeOwner, scopeOwner, threadOf } from './thread.ts'
-import type { CancelScope } from '../turns/cancel-scope.ts'
-import { paced } from '../turns/paced-rejections.ts'
+import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
+import { paced } from '../turns/cancellation/paced-rejections.ts'
 
 export interface GroupOptions {
   readonly limit?: number | undefined

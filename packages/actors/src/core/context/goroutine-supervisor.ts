@@ -14,7 +14,7 @@ import { allDefined, type BehaviorValue, body, source } from '../behaviors/defin
 import { withoutQuery } from '../behaviors/evaluations.ts'
 import type { Chan } from '../channels/channel.ts'
 import { type Channel, End } from '../channels/ends.ts'
-import { failIfAbandoned } from '../channels/kept-senders.ts'
+import { failIfAbandoned } from '../channels/moves/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
 import { hasEarlierGoroutines, originOfCall, takeEarlierGoroutine } from '../supervision/started-goroutines.ts'

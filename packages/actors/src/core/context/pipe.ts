@@ -5,13 +5,13 @@
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { isCut, messageOf, withRan, WorkCut } from '../errors.ts'
-import { notePipe } from '../turns/background.ts'
-import { isCancellation } from '../turns/cancellable-ask.ts'
+import { notePipe } from '../turns/work/background.ts'
+import { isCancellation } from '../turns/cancellation/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
-import { queuePipedResult } from '../turns/end-notices.ts'
+import { queuePipedResult } from '../turns/queues/end-notices.ts'
 import { isOverload } from '../turns/overload/shedder.ts'
-import * as pipes from '../turns/pipes.ts'
-import { beginWork, endWork } from '../turns/under-way.ts'
+import * as pipes from '../turns/work/pipes.ts'
+import { beginWork, endWork } from '../turns/work/under-way.ts'
 import { threadOf } from './thread.ts'
 
 export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: readonly unknown[]): void {

@@ -45,7 +45,7 @@ import { type AdoptionAnswer, dismissReaders, threadSupports } from './goroutine
 import { GoroutineSupervisor } from './goroutine-supervisor.ts'
 import type { Chan } from '../channels/channel.ts'
 import { collectStreams } from '../channels/ends.ts'
-import { followProducer } from '../channels/kept-senders.ts'
+import { followProducer } from '../channels/moves/kept-senders.ts'
 import { reasonOf } from './task.ts'
 
 export interface SpawnOptions {

@@ -3,8 +3,8 @@
 // Invariant: `await` and `Promise.all` call `then` of a subclass, with both callbacks. Adding one callback is no wait, but
 // awaiting the resulting promise is.
 import type { Address } from '../actors/address.ts'
-import type { CancelScope } from '../turns/cancel-scope.ts'
-import type { WaitNode } from '../turns/waits.ts'
+import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
+import type { WaitNode } from '../turns/cancellation/waits.ts'
 
 export class TaskWait extends Promise<unknown> implements WaitNode {
   static override readonly [Symbol.species] = Promise

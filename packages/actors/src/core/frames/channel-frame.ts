@@ -11,7 +11,7 @@
 //   word 5  seq: the frame's position among the sender's messages to this channel's home, from 0
 //   word 6  life: the incarnation of the sender's proxy for the channel
 //   word 7  ticket: identifies a waiting operation, or holds a number, depending on the operation
-//   word 8  with the CLAIM flag only: the index of the select's claim word (core/channels/claims.ts)
+//   word 8  with the CLAIM flag only: the index of the select's claim word (core/channels/select/claims.ts)
 //   word 9  with the CLAIM flag only: that word's value while the select waits. For a select on another node, it
 //           distinguishes the select from the others of its thread
 //
@@ -27,7 +27,7 @@
 //   SWITCHED  the sender now writes to the home of epoch `ticket`
 //   BYE       the sender holds no more ends
 //   DROP      like BYE, but out of sequence, because earlier frames may be lost
-//   HELD      the ticket's select is reserved for this home (core/channels/remote-waiter.ts)
+//   HELD      the ticket's select is reserved for this home (core/channels/remote/remote-waiter.ts)
 //   BUSY      the ticket's select is claimed by another channel
 // From the home:
 //   TAKEN, VALUE, ENDED, FAILED   complete the operation with this ticket. The value of FAILED is the error
@@ -42,7 +42,7 @@
 //   GONE      acknowledges BYE: the home will not move to the receiver
 //   HOLD      asks to reserve the ticket's select, which is on another node, for this home
 //   LET_GO    cancels a HOLD
-//   READY     seq: which operations would not wait (core/channels/readiness.ts). ticket: the receiver's latest probe
+//   READY     seq: which operations would not wait (core/channels/remote/readiness.ts). ticket: the receiver's latest probe
 //   ROOM      ticket: how many values the receiver may send without credit, in all. seq: the home's epoch
 
 export const GREET = 1
@@ -83,14 +83,14 @@ export const ROOM = 32
 export const CODE = 0xff
 const variantOf = (op: number, variant = 1): number => op | (variant << 8)
 
-/** A value without credit. Its sender has taken a slot from the gauge, or has gone by ROOM (core/channels/room.ts). */
+/** A value without credit. Its sender has taken a slot from the gauge, or has gone by ROOM (core/channels/remote/room.ts). */
 export const PUT_BY_GAUGE: number = variantOf(PUT)
 export const PUT_BY_REPORT: number = variantOf(PUT, 2)
 /** A value that found its receiver stopped, and returns to the front of the buffer. */
 export const PUT_BACK: number = variantOf(PUT, 3)
 /** Precedes the WITHDRAW of a stopped receiver. If the home has sent VALUE for this ticket, PUT_BACK will follow. */
 export const ABANDON: number = variantOf(WITHDRAW)
-/** The RECEIVE right behind this frame takes up to `ticket` values (core/channels/loans.ts). Older homes ignore it. */
+/** The RECEIVE right behind this frame takes up to `ticket` values (core/channels/remote/loans.ts). Older homes ignore it. */
 export const PREFETCH: number = variantOf(BUSY)
 /** The loop with this ticket has used half of its `prefetch`. */
 export const REFILL: number = variantOf(HELD)
@@ -105,7 +105,7 @@ export const IDLE: number = variantOf(WANT, 3)
 /** The home answers FLUSH with FLUSHED, which shows that it has applied all earlier frames. */
 export const FLUSH: number = variantOf(SWITCHED)
 export const FLUSHED: number = variantOf(SETTLED)
-/** Like BYE, from a node that leaves or closes. ticket: what has become of its ends (core/channels/sides.ts). */
+/** Like BYE, from a node that leaves or closes. ticket: what has become of its ends (core/channels/moves/sides.ts). */
 export const DEPART: number = variantOf(BYE)
 /** In either direction: the value is a notice about a streamed reply (core/channels/stream.ts). */
 export const NOTICE: number = variantOf(FAILED)

@@ -19,8 +19,8 @@ import { FIRST_REMOTE_THREAD, type SystemLimits, type Platform } from '../platfo
 import type { Timers } from '../timers.ts'
 import type { MessagingThread } from './thread.ts'
 import { unsendableArgument } from './unsendable.ts'
-import { NestedAsk, sendHeldAsks } from '../turns/background.ts'
-import { cancellationOf } from '../turns/cancellable-ask.ts'
+import { NestedAsk, sendHeldAsks } from '../turns/work/background.ts'
+import { cancellationOf } from '../turns/cancellation/cancellable-ask.ts'
 import type { Turn } from '../turns/turn.ts'
 import type { Cell } from '../turns/cell.ts'
 import { checkCallChain } from '../turns/turns.ts'
@@ -28,8 +28,8 @@ import { Copier } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
 import { fenceTo, localReceiver, queueFor, refuseToWait } from '../actors/gate.ts'
 import { MESSAGE_BYTES } from '../transit.ts'
-import { paced } from '../turns/paced-rejections.ts'
-import { shieldOf } from '../turns/shields.ts'
+import { paced } from '../turns/cancellation/paced-rejections.ts'
+import { shieldOf } from '../turns/cancellation/shields.ts'
 
 export abstract class Messaging implements RefReceiver {
   abstract readonly core: MessagingThread

@@ -21,10 +21,10 @@ import { resourcesOf } from '../resources.ts'
 import type { OffloadThread, RunBatch } from './thread.ts'
 import type { Turn } from '../turns/turn.ts'
 import { type Patience, watchPatience } from './patience.ts'
-import type { CancelScope } from '../turns/cancel-scope.ts'
-import { waitNode } from '../turns/waits.ts'
-import { paced } from '../turns/paced-rejections.ts'
-import { shieldOf } from '../turns/shields.ts'
+import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
+import { waitNode } from '../turns/cancellation/waits.ts'
+import { paced } from '../turns/cancellation/paced-rejections.ts'
+import { shieldOf } from '../turns/cancellation/shields.ts'
 
 export class Offloads {
   readonly #core: OffloadThread

@@ -5,7 +5,7 @@
 // - The log has one warning for each behavior and kind of work. A drain, a leave and an upgrade list all their cuts.
 // - What `started` has piped gets no warning. That hook runs again, and an error that it does not catch is a fault.
 // - A cut frees no lock. It aborts the lock's signal, and the code that has the lock releases it.
-import { noteCutHolder } from '../channels/holders.ts'
+import { noteCutHolder } from '../channels/moves/holders.ts'
 import type { Address } from '../actors/address.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { layersIn } from '../behaviors/traits.ts'
@@ -13,8 +13,8 @@ import { type ActorId, ActorStopped, WorkCut } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
 import { endTurns, proceed } from '../turns/turns.ts'
 import { openTurns } from '../turns/turn.ts'
-import { movedOnError } from '../turns/waits.ts'
-import { endWork, hasWorkUnderWay, managesOwnWork, type WorkKind, workOf } from '../turns/under-way.ts'
+import { movedOnError } from '../turns/cancellation/waits.ts'
+import { endWork, hasWorkUnderWay, managesOwnWork, type WorkKind, workOf } from '../turns/work/under-way.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 import { WORK_RULES } from './work-rules.ts'
 

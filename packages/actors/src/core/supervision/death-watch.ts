@@ -7,7 +7,7 @@
 // - The notice follows the route of the actor's messages, so it arrives after all that the actor sent to the watcher.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
-import { queueEnd } from '../turns/end-notices.ts'
+import { queueEnd } from '../turns/queues/end-notices.ts'
 import type { TroupeError } from '../errors.ts'
 import { type Ended, Watch } from '../turns/self-calls.ts'
 import { withWatcher } from '../turns/watchers.ts'

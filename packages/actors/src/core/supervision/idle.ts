@@ -1,6 +1,6 @@
 // Decides whether an actor has work in progress, and stops it only if it has none. Hosts use this to passivate actors.
 //
-// Work is a queued or running message, work under way (core/turns/under-way.ts), an awaited reply, a follower, a
+// Work is a queued or running message, work under way (core/turns/work/under-way.ts), an awaited reply, a follower, a
 // goroutine, a commit, or any work of a child. Most timers and all watches do not count (standing-work.ts).
 // The timer of a behavior that grants leases does, as the leases would end with the actor.
 //
@@ -15,7 +15,7 @@ import { TIMED } from '../frames/message.ts'
 import { UserTimer } from '../turns/self-calls.ts'
 import type { Turn } from '../turns/turn.ts'
 import { threadOf } from './thread.ts'
-import { hasWorkUnderWay } from '../turns/under-way.ts'
+import { hasWorkUnderWay } from '../turns/work/under-way.ts'
 import { awaitsTimer, warnOfDropped } from './standing-work.ts'
 import { isStartedGoroutine, startedGoroutines } from './started-goroutines.ts'
 

@@ -1,4 +1,4 @@
-// Decides when an actor with work under way (core/turns/under-way.ts) may leave its thread or its code. Moves, drains,
+// Decides when an actor with work under way (core/turns/work/under-way.ts) may leave its thread or its code. Moves, drains,
 // leaves and upgrades all ask `settle`. cuts.ts ends the work that is left.
 //
 // Invariants:
@@ -9,8 +9,8 @@
 // - A requested move is tried again when the last work has ended, and at the limit.
 import { TimerNode } from '../timers.ts'
 import type { Cell } from '../turns/cell.ts'
-import { hasImmovableWork } from '../turns/kept-work.ts'
-import { managesOwnWork, type PendingDeparture, recordOf, type Work, type WorkKind } from '../turns/under-way.ts'
+import { hasImmovableWork } from '../turns/work/kept-work.ts'
+import { managesOwnWork, type PendingDeparture, recordOf, type Work, type WorkKind } from '../turns/work/under-way.ts'
 import { threadOf } from './thread.ts'
 
 /** How long a move waits for work if it has no deadline, or if a key follows its shard. */

@@ -8,9 +8,9 @@
 //   spawn from it are reported as undeliverable.
 import { inMessage } from '../actors/display-names.ts'
 import type { Ask } from '../actors/ask.ts'
-import { loseThread as loseChannels } from '../channels/loss.ts'
+import { loseThread as loseChannels } from '../channels/moves/loss.ts'
 import { SystemClosed } from '../errors.ts'
-import { endLost } from '../turns/pipes.ts'
+import { endLost } from '../turns/work/pipes.ts'
 import { beginStopping, requestStop } from './lifecycle.ts'
 import { reportUnrouted, routesMessages } from '../turns/turns.ts'
 import { WaitingResidents } from './waiting-residents.ts'

@@ -11,7 +11,7 @@ import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { INTERLEAVED_SYSTEM_CALLS, MESSAGES, type WorkOrigin } from '../turns/extra.ts'
 import type { Turn } from '../turns/turn.ts'
-import { managesOwnWork } from '../turns/under-way.ts'
+import { managesOwnWork } from '../turns/work/under-way.ts'
 import { threadOf } from './thread.ts'
 
 const MAX_AWAKE_MS = 3_600_000

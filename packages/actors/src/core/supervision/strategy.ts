@@ -12,7 +12,7 @@ import { isCut } from '../errors.ts'
 import { assertNever } from '../platform.ts'
 import { isCausedByOverload } from '../turns/overload/shedder.ts'
 import type { OnFault, Supervision } from '../behaviors/definition.ts'
-import { isCausedByCancellation } from '../turns/cancellable-ask.ts'
+import { isCausedByCancellation } from '../turns/cancellation/cancellable-ask.ts'
 import { backoffMs } from '../../client/backoff.ts'
 
 export type SupervisionDecision =

@@ -2,7 +2,7 @@
 // when its actor or its node goes. docs/actors/moving.md shows users the second table.
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
-import type { WorkKind } from '../turns/under-way.ts'
+import type { WorkKind } from '../turns/work/under-way.ts'
 
 /** A `service` is pinned to its node. So is a `pinned host`, which also holds the data of its `pinned key`s. */
 type Role = 'actor' | 'goroutine' | 'pinned host' | 'pinned key' | 'service' | 'proxy'

@@ -163,5 +163,5 @@ const channelState: CallSchema = {
     ...{ lostSides: 'whole', isShared: 'flag', stream: 'any', loans: optional(list(items('thread', 'whole'))) },
   },
 }
-/** The schemas of a channel that a leaving node hands over (core/channels/handover.ts): its key, values and state. */
+/** The schemas of a channel that a leaving node hands over (core/channels/moves/handover.ts): its key, values and state. */
 export const channelSchemas: readonly CallSchema[] = [items('thread', 'whole'), list('any'), channelState]

@@ -4,15 +4,15 @@
 import type { Address } from '../actors/address.ts'
 import { Ask, type From } from '../actors/ask.ts'
 import { grantsLeases } from '../behaviors/traits.ts'
-import { Selection } from '../channels/select.ts'
+import { Selection } from '../channels/select/select.ts'
 import { Wait } from '../channels/waiter.ts'
 import { isAnchor } from '../context/goroutine-group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
-import type { WaitNode } from '../turns/waits.ts'
+import type { WaitNode } from '../turns/cancellation/waits.ts'
 import type { Core } from './core.ts'
 import { isGroupProxy, isSettled } from '../groups/groups.ts'
-import type { CancelScope } from '../turns/cancel-scope.ts'
+import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { TaskWait } from '../context/task-wait.ts'
 
 /** A goroutine, or an open turn of an actor. */

@@ -3,7 +3,7 @@ import type { Address } from '../actors/address.ts'
 import type { Cell } from './cell.ts'
 import { ASKED, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { Platform } from '../platform.ts'
-import { Scheduler } from './scheduler.ts'
+import { Scheduler } from './scheduling/scheduler.ts'
 import { readPublishedTurn, TURN_WORDS } from './current-turn.ts'
 
 const addressOf = (number: number, home: number, birth: number, serial: number): Address =>

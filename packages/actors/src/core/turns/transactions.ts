@@ -3,7 +3,7 @@
 //
 // Invariant: `extra.transactions` is set from the actor's `started` hook on, and each incarnation replaces it.
 import type { TransactionGate } from '../actors/live-actor.ts'
-import type { Mailbox } from './mailbox.ts'
+import type { Mailbox } from './queues/mailbox.ts'
 
 /** The steps of a workflow's run. They outlive turns, and cannot move with their actor. */
 export interface RunningSteps {

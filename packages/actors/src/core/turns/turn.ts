@@ -7,14 +7,14 @@
 // - Once a turn has `ended`, nothing that its handler does has any effect.
 import { type Asker, Chain, type From } from '../actors/ask.ts'
 import { Address } from '../actors/address.ts'
-import type { NestedAsk } from './background.ts'
-import type { CancellableAsk } from './cancellable-ask.ts'
+import type { NestedAsk } from './work/background.ts'
+import type { CancellableAsk } from './cancellation/cancellable-ask.ts'
 import type { Cell } from './cell.ts'
-import type { TakenMessage } from './mailbox.ts'
+import type { TakenMessage } from './queues/mailbox.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { TimerNode } from '../timers.ts'
 import { ASKED, MANY_ARGUMENTS } from '../frames/message.ts'
-import type { Shields } from './shields.ts'
+import type { Shields } from './cancellation/shields.ts'
 
 /** The members of a handler's `ctx` that the runtime uses to end or abort it (core/context/context.ts). */
 export interface TurnContext {

@@ -10,7 +10,7 @@
 // - A goroutine that `started` has adopted on another thread is asked to end at once, as its successor waits for that.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
 import type { Cell } from '../turns/cell.ts'
-import { leaveChannels } from '../channels/relocation.ts'
+import { leaveChannels } from '../channels/moves/relocation.ts'
 import { CLOSE_GRACE_MS, rejectAsks } from '../supervision/shutdown.ts'
 import { ActorStopped, SystemClosed, UpgradeFailed } from '../errors.ts'
 import { familyOf, isFamilyMember } from './family.ts'
@@ -23,7 +23,7 @@ import { layersIn, type Named } from '../behaviors/traits.ts'
 import { type Cut, cutGoroutine, cutLeftWork, overtimeMs } from '../supervision/cuts.ts'
 import { isSettling, settle } from '../supervision/settling.ts'
 import { emptyThread, type Round } from '../supervision/emptying.ts'
-import { managesOwnWork } from '../turns/under-way.ts'
+import { managesOwnWork } from '../turns/work/under-way.ts'
 import { reportLocations } from '../failover/revival.ts'
 import { defined, source } from '../behaviors/definition.ts'
 

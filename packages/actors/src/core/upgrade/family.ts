@@ -10,7 +10,7 @@ import { moveAway } from '../moving/evacuation.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { settle } from '../supervision/settling.ts'
 import type { Cell } from '../turns/cell.ts'
-import { Intake } from '../turns/intake.ts'
+import { Intake } from '../turns/queues/intake.ts'
 import type { UpgradeThread } from './thread.ts'
 import { backoffMs } from '../../client/backoff.ts'
 

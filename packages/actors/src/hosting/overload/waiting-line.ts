@@ -9,7 +9,7 @@ import type { Cell } from '../../core/turns/cell.ts'
 import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
 import type { TurnThread } from '../../core/turns/thread.ts'
 import { type Turn, openTurns } from '../../core/turns/turn.ts'
-import { shieldOf } from '../../core/turns/shields.ts'
+import { shieldOf } from '../../core/turns/cancellation/shields.ts'
 
 /** A handler's place in a line: the result of `joinLine`. */
 export interface PlaceInLine {

@@ -10,7 +10,7 @@
 import type { Asker } from '../../core/actors/ask.ts'
 import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { Congestion } from '../../core/turns/overload/congestion.ts'
-import { RingQueue } from '../../core/turns/ring-queue.ts'
+import { RingQueue } from '../../core/turns/queues/ring-queue.ts'
 import { FEW_KEYS } from './awake-keys.ts'
 import type { KeyGate, ParkedMessage } from './key-gate.ts'
 import type { KeyMemory, Pressure } from './key-memory.ts'

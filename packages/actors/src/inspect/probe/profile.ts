@@ -9,7 +9,7 @@
 import type { Address } from '../../core/actors/address.ts'
 import { type Sampler, samplerOf } from '../../core/balance/sampling.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import type { TurnObserver } from '../../core/turns/scheduler.ts'
+import type { TurnObserver } from '../../core/turns/scheduling/scheduler.ts'
 import { insideOf } from './labels.ts'
 import type { Load } from '../views.ts'
 import type { ProbedThread } from './thread.ts'

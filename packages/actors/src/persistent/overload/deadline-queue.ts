@@ -1,7 +1,7 @@
 // A queue that gives both its oldest entry and the one with the earliest deadline. Of equal deadlines, the older is first.
 //
 // Invariant: removed entries stay in the heap and the ring until they reach the front, where there is never one.
-import { RingQueue } from '../../core/turns/ring-queue.ts'
+import { RingQueue } from '../../core/turns/queues/ring-queue.ts'
 
 export interface Place<T> {
   readonly queue: DeadlineQueue<T>

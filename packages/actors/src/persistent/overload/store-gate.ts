@@ -12,7 +12,7 @@
 import type { Asker } from '../../core/actors/ask.ts'
 import { type ActorId, OVERLOAD, TroupeError } from '../../core/errors.ts'
 import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
-import { RingQueue } from '../../core/turns/ring-queue.ts'
+import { RingQueue } from '../../core/turns/queues/ring-queue.ts'
 import { POLL_MS } from '../../hosting/overload/wake-queue.ts'
 import type { StoreClient } from '../../store/client.ts'
 import type { Commit, Committed, Fenced } from '../../store/contract.ts'

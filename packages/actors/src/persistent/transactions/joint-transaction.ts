@@ -16,7 +16,7 @@ import { compareNames } from '../../store/names.ts'
 import { Coordinator, type TransactionPlan } from './coordinator.ts'
 import { JointReceipt } from './joint-receipt.ts'
 import type { StoringThread } from '../thread.ts'
-import { beginWork, endWork } from '../../core/turns/under-way.ts'
+import { beginWork, endWork } from '../../core/turns/work/under-way.ts'
 
 const MAX_ACTORS = 100
 

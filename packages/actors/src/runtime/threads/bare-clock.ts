@@ -1,8 +1,8 @@
 // Supplies Node's timers and randomness to a select without channels, which belongs to no system
-// (core/channels/select.ts).
+// (core/channels/select/select.ts).
 //
 // Invariant: a delay above Node's maximum timeout is split into several timeouts.
-import { bareClock } from '../../core/channels/select.ts'
+import { bareClock } from '../../core/channels/select/select.ts'
 
 /** The longest timeout that Node.js supports, in ms. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1

@@ -3,8 +3,8 @@
 // Invariants:
 // - Claims and vaults are indexed by slot (runtime/lanes/thread-table.ts), because they may outlive a thread.
 // - An interned string has the same number on all threads.
-import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
-import { GAUGE_TABLE_WORDS } from '../../core/channels/gauge.ts'
+import { CLAIMS_PER_THREAD } from '../../core/channels/select/claims.ts'
+import { GAUGE_TABLE_WORDS } from '../../core/channels/remote/gauge.ts'
 import type { NodeTransport, Reach } from '../../core/peers/node-settings.ts'
 import { MAX_REMOTE_THREADS } from '../../core/peers/thread-ids.ts'
 import { defaultLimits } from '../../core/platform.ts'

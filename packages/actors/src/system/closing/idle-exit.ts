@@ -6,7 +6,7 @@
 // Invariants:
 // - The hold begins within the call that starts the work. An early `beforeExit` would make `node:test` cancel its tests.
 // - A system without activity runs no timer here.
-import { isOwnWork } from '../../core/turns/waits.ts'
+import { isOwnWork } from '../../core/turns/cancellation/waits.ts'
 import { performance } from 'node:perf_hooks'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { CountedAsk, KeepAlive } from '../../core/keep-alive.ts'

@@ -9,7 +9,7 @@
 // - Supervised goroutines finish their jobs in a leave and after a signal. A plain close and an idle exit stop them at once.
 // - Whatever a stage has cut off is reported once, by the close.
 import { warnOfOptions } from '../../client/option-warnings.ts'
-import { drainChannels } from '../../core/channels/drain.ts'
+import { drainChannels } from '../../core/channels/moves/drain.ts'
 import {
   type Drained,
   drainNode,

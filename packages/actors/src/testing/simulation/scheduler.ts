@@ -11,7 +11,7 @@ import { reportUnhandledRejection } from '../../core/supervision/lifecycle.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { type ErrorAbout, TroupeError } from '../../core/errors.ts'
 import * as lifecycle from '../../core/supervision/lifecycle.ts'
-import { bareClock } from '../../core/channels/select.ts'
+import { bareClock } from '../../core/channels/select/select.ts'
 // Imported first: this module installs the real clock for `select` timeouts, and a later import would replace the
 // virtual one.
 import '../../runtime/threads/bare-clock.ts'

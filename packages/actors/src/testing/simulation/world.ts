@@ -6,8 +6,8 @@
 // - A node's clock is ahead of the scheduler's by a whole number of ms. Steps use the scheduler's time.
 import { REPLICA_REPORT, type ReplicaHealth } from '../../hosting/nodes/data-hosts.ts'
 import { type BehaviorValue, definedIn } from '../../core/behaviors/definition.ts'
-import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
-import { GAUGE_TABLE_WORDS } from '../../core/channels/gauge.ts'
+import { CLAIMS_PER_THREAD } from '../../core/channels/select/claims.ts'
+import { GAUGE_TABLE_WORDS } from '../../core/channels/remote/gauge.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import { Codec } from '../../runtime/codec/codec.ts'

@@ -1,9 +1,15 @@
 // The control calls that move and find the homes of channels. Operations on channels have frames of their own.
-import { drainHomes, usedChannels } from '../../channels/drain.ts'
-import { handOver, type HandoverStep, settleOlderPeers, type TakeCall, takeHome } from '../../channels/handover.ts'
-import { keyFromWire, type KeyWire, locationOf } from '../../channels/lookup.ts'
-import { holdingsOf } from '../../channels/sides.ts'
-import type { ChannelState, ForwardingRecord } from '../../channels/relocation.ts'
+import { drainHomes, usedChannels } from '../../channels/moves/drain.ts'
+import {
+  handOver,
+  type HandoverStep,
+  settleOlderPeers,
+  type TakeCall,
+  takeHome,
+} from '../../channels/moves/handover.ts'
+import { keyFromWire, type KeyWire, locationOf } from '../../channels/moves/lookup.ts'
+import { holdingsOf } from '../../channels/moves/sides.ts'
+import type { ChannelState, ForwardingRecord } from '../../channels/moves/relocation.ts'
 import { byAll, byNode, channelSchemas } from '../call-schemas.ts'
 
 export const channelCalls = {

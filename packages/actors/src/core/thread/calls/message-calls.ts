@@ -5,8 +5,8 @@ import { FLUSH } from '../../behaviors/built-in.ts'
 import type { TroupeError } from '../../errors.ts'
 import { type NumberedMessage, receiveNumbered } from '../../messaging/once.ts'
 import { waitForRoom } from '../../supervision/lifecycle.ts'
-import { queuePipedResult } from '../../turns/end-notices.ts'
-import { failPipe, pipeOf } from '../../turns/pipes.ts'
+import { queuePipedResult } from '../../turns/queues/end-notices.ts'
+import { failPipe, pipeOf } from '../../turns/work/pipes.ts'
 import { byAll, byHub, list, cellOf } from '../call-schemas.ts'
 
 export const messageCalls = {

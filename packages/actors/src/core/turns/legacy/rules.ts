@@ -6,9 +6,9 @@
 // - Other folders import only this file, and explicit code never calls it (test/cancellation/explicit-forms).
 // - The rules are frozen. Programs of 0.6.0 depend on each case, and new programs need no further one.
 import { Aborted } from '../../errors.ts'
-import type { CancelScope, Operation } from '../cancel-scope.ts'
+import type { CancelScope, Operation } from '../cancellation/cancel-scope.ts'
 import type { Cell } from '../cell.ts'
-import { warnOfCutCleanup } from '../shields.ts'
+import { warnOfCutCleanup } from '../cancellation/shields.ts'
 import { CleanupAllowance, SPARED_MS } from './cleanup-allowance.ts'
 import { type CountedChannel, HeldSlots } from './held-slots.ts'
 

@@ -11,7 +11,7 @@
 //   that it can lose, even if the service suddenly becomes fast.
 // - An ask with more time left than the expired ones ever had is not refused.
 // - It forecasts nothing, sets no timer and draws no random number.
-import { RingQueue } from '../ring-queue.ts'
+import { RingQueue } from '../queues/ring-queue.ts'
 
 /** An ask in a queue. One with a `sender` comes from an actor, so it continues work that has begun. */
 export interface Waiter {

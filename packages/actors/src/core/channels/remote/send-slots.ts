@@ -1,0 +1,78 @@
+// The slots of a remote channel's buffer that this thread may fill without waiting for the home. There are three sources:
+//
+// - credit, which the home has reserved for this thread (peers.ts);
+// - the gauge, if the home is in this process and some thread uses `trySend` (gauge.ts);
+// - the home's last report, which only a `trySend` without a gauge relies on (room.ts).
+//
+// Invariant: a `send` gets no slot while an earlier one waits at the home, and a try leaves a slot for each of those.
+import { PUT, PUT_BY_GAUGE, PUT_BY_REPORT } from '../../frames/channel-frame.ts'
+import { FIRST_REMOTE_THREAD } from '../../platform.ts'
+import type { ChannelEntry } from './entries.ts'
+import { Gauge, wrapped } from './gauge.ts'
+import { takesChannels } from '../moves/lookup.ts'
+import { MAX_ROOM } from './room.ts'
+import type { ChannelThread } from '../thread.ts'
+
+export class SendSlots {
+  readonly #core: ChannelThread
+  readonly #entry: ChannelEntry
+  credit = 0
+  /** The number of this thread's sends that wait at the home. */
+  waiting = 0
+  gauge: Gauge | undefined = undefined
+  /** The slots taken by report, and how many the home of `#limitEpoch` has last allowed in all. */
+  #tries = 0
+  #limit: number
+  #limitEpoch = -1
+
+  constructor(core: ChannelThread, entry: ChannelEntry) {
+    this.#core = core
+    this.#entry = entry
+    this.#limit = Math.min(entry.capacity, MAX_ROOM)
+  }
+
+  /** Takes a slot, and returns the operation that fills it. Returns undefined if there is none. */
+  tryReserve(isTry: boolean): number | undefined {
+    if (isTry) this.#findGauge()?.markPolled()
+    else if (this.waiting > 0) return undefined
+    if (this.credit > 0 && this.waiting === 0) {
+      this.credit--
+      return PUT
+    }
+    const gauge = this.#findGauge()
+    if (gauge?.isPolled === true) return gauge.take(1, this.#entry.capacity - this.waiting) ? PUT_BY_GAUGE : undefined
+    if (!isTry || !this.knowsRoom || wrapped(this.#limit - this.#tries) <= this.waiting) return undefined
+    this.#tries = wrapped(this.#tries + 1)
+    return PUT_BY_REPORT
+  }
+  /** Undoes a `tryReserve` whose value could not be sent. */
+  giveBack(op: number): void {
+    if (op === PUT) this.credit++
+    else if (op === PUT_BY_GAUGE) this.gauge!.giveBack()
+    else this.#tries = wrapped(this.#tries - 1)
+  }
+  takeCredit(): number {
+    const { credit } = this
+    this.credit = 0
+    return credit
+  }
+  roomReported(limit: number, epoch: number): void {
+    if (epoch < this.#limitEpoch) return
+    this.#limit = limit
+    this.#limitEpoch = epoch
+  }
+
+  /** True if a try that gets no slot has found the buffer full. Otherwise only the home can tell. */
+  get knowsRoom(): boolean {
+    const { capacity, overflow, held, homeThread } = this.#entry
+    if (capacity === 0 || overflow !== 'wait') return false
+    // A home that is being looked for may be on any node.
+    const homes = held === undefined ? [homeThread] : this.#core.nodes.everywhere
+    return homes.every(thread => takesChannels(this.#core, thread))
+  }
+  #findGauge(): Gauge | undefined {
+    const { capacity, homeThread, key } = this.#entry
+    if (capacity > 0 && homeThread < FIRST_REMOTE_THREAD) this.gauge ??= Gauge.find(this.#core.platform.gauges, key)
+    return this.gauge
+  }
+}

@@ -1,0 +1,127 @@
+// Carries a caller's cancellation to the thread that has its ask to a `cancellable` handler.
+//
+//   handler's thread ── followAsk ──▶ caller's thread      when the ask enters the handler's mailbox
+//   handler's thread ◀── cancelAsk ── caller's thread      when the caller gives up, or if it has already
+//
+// Invariants:
+// - The thread that has the ask speaks first, so a cancellation needs no route through routers, forwards and moves.
+// - Only `cancelAsk`'s answer lets a caller say `ran: 'no'` of an ask that has left its hands.
+// - A node of an earlier release is sent neither call. The deadline still reaches a handler that it asks.
+import type { Ask, Asker } from '../../actors/ask.ts'
+import { declaresCancellable } from '../../behaviors/definition.ts'
+import { layersIn } from '../../behaviors/traits.ts'
+import { supports } from '../../peers/release.ts'
+import { FIRST_REMOTE_THREAD } from '../../platform.ts'
+import { withTimeout } from '../../timeout.ts'
+import { CancellableAsk } from './cancellable-ask.ts'
+import type { Cell } from '../cell.ts'
+import type { TurnThread } from '../thread.ts'
+import { CancelScope } from './cancel-scope.ts'
+
+/** How long a caller that gives up waits to learn whether its handler had started. A busy thread cannot answer. */
+const MAX_ANSWER_WAIT_MS = 100
+const MAX_EARLY_CANCELLATIONS = 10_000
+
+export class Cancellations {
+  /** The asks that are queued or running on this thread, by asking thread and number. */
+  readonly held = new Map<string, CancellableAsk>()
+  /** Cancellations whose asks may yet come, as from a router's mailbox. Each lapses, since ask numbers repeat. */
+  readonly #early = new Map<string, number>()
+  readonly #core: TurnThread
+
+  constructor(core: TurnThread) {
+    this.#core = core
+  }
+
+  // ── on the handler's thread ───────────────────────────────────────────────────────────────────────────────────
+
+  /** Returns what stands for `caller` in a message to a cancellable handler of `cell`. */
+  track(caller: Asker, cell: Cell, method: string): Asker {
+    if (caller.settled || (caller instanceof CancellableAsk && this.held.get(caller.key) === caller)) return caller
+    const { platform, calls, scheduler } = this.#core
+    const { thread, number } = caller.handle()
+    const ask = new CancellableAsk(caller, cell, method, thread, this.#keyOf(thread, number))
+    this.held.set(ask.key, ask)
+    if (thread !== platform.thread) scheduler.readClockEveryTurn(true)
+    if ((this.#early.get(ask.key) ?? -Infinity) > platform.now()) ask.cancel(false)
+    else if (thread === platform.thread) this.follow(thread, number)
+    else if (this.#understands(thread)) calls.send(thread, 'followAsk', [number])
+    return ask
+  }
+  /** Cancels the ask `number` of `thread`. Returns true if it was queued here, and so will never run. */
+  cancel(thread: number, number: number, isExpired: boolean): boolean {
+    const { platform, limits } = this.#core
+    const key = this.#keyOf(thread, number)
+    const ask = this.held.get(key)
+    if (ask === undefined) {
+      this.#early.set(key, platform.now() + limits.askDeadline)
+      if (this.#early.size > MAX_EARLY_CANCELLATIONS) this.#early.delete(this.#early.keys().next().value!)
+      return false
+    }
+    ask.cancel(isExpired || ask.until <= platform.now())
+    // Until an actor has arrived, its move may be undone, and its old thread has a copy of the ask.
+    return ask.isDropped && ask.cell.status !== 'arriving'
+  }
+  lostThread(thread: number): void {
+    for (const ask of [...this.held.values()]) if (ask.thread === thread) ask.cancel(false)
+  }
+  #keyOf(thread: number, number: number): string {
+    return `${this.#core.threadIds.text(thread)} ${number}`
+  }
+  #understands(thread: number): boolean {
+    const { nodes, peers } = this.#core
+    return (
+      !peers.hasLost(thread) && (thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), 'cancelledAsks'))
+    )
+  }
+
+  // ── on the caller's thread ────────────────────────────────────────────────────────────────────────────────────
+
+  /** Records that `thread` has the ask `number` of this thread. If the ask has ended, cancels it there. */
+  follow(thread: number, number: number): void {
+    const { asks, calls, platform } = this.#core
+    const ask = asks.find(number)
+    if (ask !== undefined) {
+      // A goroutine's ask joins its scope only now, as an ask to a plain handler must go on after a stop.
+      const sender = ask.sender?.present as Cell | undefined
+      if (ask.addFollower(thread) && sender?.extra?.run !== undefined) CancelScope.of(sender).addAsk(ask)
+    } else if (thread === platform.thread) this.cancel(thread, number, false)
+    else calls.send(thread, 'cancelAsk', [number, false])
+  }
+  /** Returns an actor's scope. The code behind `select` gets it here, so that importing Troupe loads no scopes. */
+  scopeOf(cell: Cell): CancelScope {
+    return CancelScope.of(cell)
+  }
+  /**
+   * Cancels an ask that its caller has given up, at the threads that follow it. Returns whether it was still queued, or
+   * a promise of that if another thread must answer.
+   */
+  withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): boolean | Promise<boolean> {
+    const core = this.#core
+    const { thread: self } = core.platform
+    const { number } = ask
+    if (number < 0) return false
+    if (followers.includes(self) && this.cancel(self, number, isExpired)) return true
+    const isUnfollowed = followers.length === 0
+    const threads = isUnfollowed && !isExpired ? this.#likelyHolders(ask) : followers
+    const answers = threads
+      .filter(thread => thread !== self && this.#understands(thread))
+      .map(thread => core.calls.ask(thread, 'cancelAsk', [number, isExpired], isUnfollowed).catch(() => false))
+    if (answers.length === 0) return false
+    return withTimeout(core, MAX_ANSWER_WAIT_MS, Promise.all(answers)).then(all => all?.includes(true) === true)
+  }
+  /**
+   * A thread that computes reads no ask, and would start it as soon as it has. So if the handler is known to be
+   * cancellable, the cancellation goes behind the ask unrequested.
+   */
+  #likelyHolders(ask: Ask): number[] {
+    return this.isDeclared(ask) ? [this.#core.routes.threadIdOf(ask.target)] : []
+  }
+  /** True if this thread has loaded a behavior that declares the ask's handler as cancellable. */
+  isDeclared({ via, target, method }: Ask): boolean {
+    return declaresCancellable(layersIn((via ?? target).protocol).at(-1)!.name, method)
+  }
+  reportLateReply({ via, target, method }: Ask): void {
+    this.#core.deadLetters.add(target, method, 'expired', undefined, via?.userKey)
+  }
+}

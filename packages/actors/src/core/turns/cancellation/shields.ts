@@ -1,0 +1,89 @@
+// `ctx.shield`: code that a stop, a request to end or a caller that gives up does not interrupt.
+//
+// Invariants:
+// - A shield covers the code that its function calls and awaits, and no other branch of the same goroutine or turn.
+// - Its waits are in a scope of their own, which is never cancelled. Those that outlast it pass to the code around it.
+// - A turn does not end by itself while it has an open shield. If a deadline ends it, the log says so.
+import { runningCode, runWith } from '../../actors/running-code.ts'
+import { layersIn } from '../../behaviors/traits.ts'
+import type { CancelScope } from './cancel-scope.ts'
+import type { Cell } from '../cell.ts'
+import { messageOf } from '../../errors.ts'
+
+/** Returns the scope of the open shield that covers the running code of `cell`, if there is one. */
+export function shieldOf(cell: Cell): CancelScope | undefined {
+  const waits = cell.extra?.waits
+  return waits?.hasShields === true ? waits.childOf(runningCode(cell.core.platform).shield) : undefined
+}
+
+/** The shields of a goroutine's body, or of a cancellable turn. */
+export class Shields {
+  /** The latest error that has left a shield. A cancellation of this code cannot have caused it. */
+  failure: unknown = undefined
+  /** True once the turn's function has ended, so that it cannot pass on the error of a shield. */
+  isOutlasting = false
+  readonly #cell: Cell
+  readonly #open = new Set<object>()
+  readonly #postponed: (() => void)[] = []
+
+  constructor(cell: Cell) {
+    this.#cell = cell
+  }
+  get isOpen(): boolean {
+    return this.#open.size > 0
+  }
+
+  /** Runs `work` in a new shield. `outer` returns the scope of the code around it. */
+  async run<T>(work: () => T, outer: () => CancelScope | undefined): Promise<Awaited<T>> {
+    const { cancellations, platform } = this.#cell.core
+    const waits = cancellations.scopeOf(this.#cell)
+    const shield = {}
+    outer()?.makeExplicit()
+    waits.openShield(shield)
+    this.#open.add(shield)
+    this.#cell.core.closeStages.trackShields(this.#cell, true)
+    try {
+      return await runWith(platform, { shield }, work)
+    } catch (error) {
+      if (this.isOutlasting && this.#open.has(shield)) {
+        const text = `a ctx.shield of '${nameOf(this.#cell)}' threw after the function around it had ended: ${messageOf(error)}`
+        this.#cell.core.emit('log', { actor: this.#cell.address.id, level: 'warn', text, data: undefined })
+      }
+      throw (this.failure = error)
+    } finally {
+      waits.closeChild(shield, outer())
+      this.#open.delete(shield)
+      if (!this.isOpen) this.#onAllEnded()
+    }
+  }
+  /** Calls `then` as soon as no shield is open. */
+  afterAll(then: () => void): void {
+    if (this.isOpen) this.#postponed.push(then)
+    else then()
+  }
+  /** Called when the turn is ended from outside. */
+  cut(): void {
+    if (!this.isOpen) return
+    const cell = this.#cell
+    const text = `a ctx.shield of '${nameOf(cell)}' was cut, as it did not end in time for a stop, a restart, a leave or a close; shorten its work, or give that a longer deadline`
+    cell.core.stateChecks.warnOnce(cell, text)
+    for (const shield of this.#open) cell.extra!.waits!.closeChild(shield)
+    this.#open.clear()
+    this.#onAllEnded()
+  }
+  #onAllEnded(): void {
+    this.#cell.core.closeStages.trackShields(this.#cell, false)
+    for (const then of this.#postponed.splice(0)) then()
+  }
+}
+
+export function warnOfLateShield(cell: Cell): void {
+  const text = `a ctx.shield of '${nameOf(cell)}' did not run, as its goroutine had ended or was cut; await all work inside the goroutine, and pass ctx.signal to long waits`
+  cell.core.stateChecks.warnOnce(cell, text)
+}
+export function warnOfCutCleanup(cell: Cell): void {
+  const text = `the stop of '${nameOf(cell)}' has refused a channel operation that may be part of its cleanup; put cleanup into ctx.shield(async () => …)`
+  cell.core.stateChecks.warnOnce(cell, text)
+}
+
+const nameOf = ({ address }: Cell): string => layersIn(address.protocol).at(-1)!.name
