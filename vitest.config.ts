@@ -60,6 +60,10 @@ function readsAnyOf(counts: object, file: string): boolean {
 /** Whether the environment says how far the file searches. */
 const isSearch = (file: string): boolean => isDefault(file) && readsAnyOf(SHORT_SEARCH, file)
 const hasFewerSeedsInCi = (file: string): boolean => isDefault(file) && readsAnyOf(LOWER_COUNTS, file)
+/** Tests that share what `beforeAll` has started may build on earlier ones, so `test:deferred` skips none of them. */
+const runsWhole = (file: string): boolean =>
+  hasFewerSeedsInCi(file) || (RULES.has(file) && textOf(file).includes('beforeAll('))
+const runsInPart = (file: string): boolean => RULES.has(file) && !runsWhole(file)
 
 interface Mode {
   runs(file: string): boolean
@@ -93,13 +97,10 @@ const COMBINED_MODES: Record<string, Record<string, Mode>> = {
     slow: { runs: file => isSlow(file) && !isWhollyDeferred(file), counts: {}, selection: 'kept' },
   },
   deferred: {
-    search: { runs: hasFewerSeedsInCi, counts: SHORT_SEARCH },
-    medium: {
-      runs: file => isMedium(file) && RULES.has(file) && !hasFewerSeedsInCi(file),
-      counts: SHORT_SEARCH,
-      selection: 'deferred',
-    },
-    slow: { runs: file => isSlow(file) && RULES.has(file), selection: 'deferred' },
+    whole: { runs: file => isDefault(file) && runsWhole(file), counts: SHORT_SEARCH },
+    medium: { runs: file => isMedium(file) && runsInPart(file), counts: SHORT_SEARCH, selection: 'deferred' },
+    'whole slow': { runs: file => isSlow(file) && runsWhole(file) },
+    slow: { runs: file => isSlow(file) && runsInPart(file), selection: 'deferred' },
   },
 }
 
