@@ -17,7 +17,7 @@ const saver = goroutine(import.meta, 'saver', async (ctx, owner: Owner, place: P
   if (place === 'body') await save(owner)
   else if (place === 'shield') await ctx.shield(() => save(owner))
   else if (place === 'child') await ctx.goAll([child(owner)])
-  else await ctx.sleep(60_000).finally(() => ctx.shield(() => save(owner)))
+  else await ctx.sleep(60_000).catch(() => ctx.shield(() => save(owner)))
 })
 
 const store = behavior(import.meta, {
