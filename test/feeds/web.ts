@@ -152,7 +152,8 @@ export class Web {
         const end: EventEmitter & { readyState: number } = Object.assign(new EventEmitter(), {
           OPEN: 1,
           readyState: 1,
-          send: (data: string, sent: () => void) => (transmit(() => this.onmessage?.({ data })), sent()),
+          send: (data: string, sent?: () => void) => (transmit(() => this.onmessage?.({ data })), sent?.()),
+          write: (frame: Buffer) => transmit(() => this.onmessage?.({ data: textOf(frame) })),
           ping: () => end.emit('pong'),
           close: () => transmit(cut),
           terminate: cut,
@@ -171,3 +172,6 @@ export class Web {
     }
   }
 }
+
+/** Reads a short WebSocket frame, whose header has two or four bytes. */
+const textOf = (frame: Buffer): string => frame.subarray(frame[1]! < 126 ? 2 : 4).toString()

@@ -48,7 +48,7 @@ describe.for(Object.entries(SENDERS))('asPlain in %s', ([, send]) => {
   })
   test('is not advised for a built-in class', async () => {
     for (const value of [new URL('a:b'), await openAsBlob(import.meta.filename)])
-      await expect(send([value])).rejects.toThrow(/is an instance of \w+, which .*; send plain data/)
+      await expect(send([value])).rejects.toThrow(/is (an instance of \w+|a Blob .*), which .*; send plain data/)
   })
   test('is not advised for bytes that were moved', async () => {
     const bytes = Uint8Array.of(1)
