@@ -45,6 +45,10 @@ const PERSISTENT_REPEAT_MS = 1_000
 /** The delay before a request is sent again after an error. */
 const RETRY_DELAY_MS = 50
 
+/** Controllers whose only ask was granted, for later requests. Node.js is slow to create a signal, and to collect it. */
+const spareControllers: AbortController[] = []
+const MAX_SPARE_CONTROLLERS = 256
+
 export class Acquisition {
   readonly #target: Target
   readonly #lease: number
@@ -178,7 +182,7 @@ export class Acquisition {
     if (this.#refusal !== undefined) throw this.#refusal
     const { promise, resolve, reject } = Promise.withResolvers<Grant>()
     this.#failWait = reject
-    const asks = new AbortController()
+    const asks = spareControllers.pop() ?? new AbortController()
     const abort = (): void => asks.abort(this.#signals.find(({ aborted }) => aborted)?.reason)
     let count = 0
     let cancelRepeat: (() => void) | undefined
@@ -201,7 +205,10 @@ export class Acquisition {
     }
     void ask(this.#target.locks)
     try {
-      return await promise
+      const grant = await promise
+      const isSpare = count === 1 && !asks.signal.aborted
+      if (isSpare && spareControllers.length < MAX_SPARE_CONTROLLERS) spareControllers.push(asks)
+      return grant
     } finally {
       cancelRepeat?.()
       for (const signal of this.#signals) signal.removeEventListener('abort', abort)
@@ -252,7 +259,8 @@ export class Acquisition {
   #toHeldLock({ grant, sent }: Answer, isScoped: boolean): HeldLock {
     const { locks, name, delay = 0, renew: renews = true } = this.#target
     return new HeldLock({
-      ...grant,
+      token: grant.token,
+      oldest: grant.oldest,
       locks: detached(locks),
       name,
       id: this.#request.id,

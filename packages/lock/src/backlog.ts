@@ -12,7 +12,7 @@ const backlogs = new WeakMap<object, Map<string, Backlog>>()
 export class Backlog {
   readonly #forget: () => void
   /** The functions that let the held-back requests go on. */
-  readonly #heldBack = new Set<() => void>()
+  #heldBack: Set<() => void> | undefined
   #sent = 0
 
   private constructor(forget: () => void) {
@@ -28,9 +28,10 @@ export class Backlog {
   /** Adds a request. Returns undefined if it may be sent now, or else a promise for that moment. */
   enter(wait: number, signal: AbortSignal | undefined, platform: LockPlatform): Promise<void> | undefined {
     if (this.#sent < MAX_SENT || !(wait > 0) || signal?.aborted === true) return void this.#sent++
+    const heldBack = (this.#heldBack ??= new Set())
     return new Promise(resolve => {
       const send = (): void => {
-        this.#heldBack.delete(send)
+        heldBack.delete(send)
         this.#sent++
         clearTimer?.()
         signal?.removeEventListener('abort', send)
@@ -38,12 +39,12 @@ export class Backlog {
       }
       const clearTimer = wait === Infinity ? undefined : platform.after(wait, send)
       signal?.addEventListener('abort', send)
-      this.#heldBack.add(send)
+      heldBack.add(send)
     })
   }
   /** Removes a request that has been granted or has failed. */
   leave(): void {
-    if (--this.#sent < MAX_SENT) this.#heldBack.values().next().value?.()
+    if (--this.#sent < MAX_SENT) this.#heldBack?.values().next().value?.()
     if (this.#sent === 0) this.#forget()
   }
 }

@@ -25,7 +25,7 @@ export interface LockPlatform {
 /** The longest delay that `setTimeout` accepts. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
-const timers: Omit<LockPlatform, 'now'> = {
+const timers: Required<Omit<LockPlatform, 'now'>> = {
   after(ms, run) {
     const timeout = setTimeout(run, Math.min(ms, MAX_TIMEOUT_MS))
     timeout.unref()
@@ -36,5 +36,6 @@ const timers: Omit<LockPlatform, 'now'> = {
 }
 /** Returns the platform for a lock server's ref: the simulation's if there is one, otherwise the machine's. */
 export function platformOf(locks: AnyRef): LockPlatform {
-  return simulatedTime(locks) ?? { ...timers, now: clockOf(locks) ?? (() => performance.now()) }
+  const { after, sleep, id } = timers
+  return simulatedTime(locks) ?? { after, sleep, id, now: clockOf(locks) ?? (() => performance.now()) }
 }

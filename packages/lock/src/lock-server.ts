@@ -174,7 +174,7 @@ export const lockServer = behavior(import.meta, {
       const now = ctx.elapsed()
       // expire first: otherwise the timeout of a request that is retried too late would be taken for the retry's answer
       carryOut(ctx, state.table.expire(now))
-      const answer = carryOut(ctx, state.table.acquire(asked, now), { ...asked, sender })
+      const answer = carryOut(ctx, state.table.acquire(asked, now), asked)
       if (answer !== undefined) state.open.delete(id)
       if (answer instanceof Refusal) throw answer
       if (answer !== undefined) return answer
@@ -306,11 +306,7 @@ function reportQuiet(ctx: Server, why: string): void {
 }
 
 /** Carries out the table's effects in order. Returns the answer to this turn's `current` request, if there is one. */
-function carryOut(
-  ctx: Server,
-  effects: readonly Effect[],
-  current?: Asked & { readonly sender: AnyRef | undefined },
-): Grant | Refusal | undefined {
+function carryOut(ctx: Server, effects: readonly Effect[], current?: Asked): Grant | Refusal | undefined {
   let answer: Grant | Refusal | undefined
   const { open, clients } = ctx.state
   for (const effect of effects) {
@@ -331,8 +327,8 @@ function carryOut(
         break
       }
       case 'watch':
-        if (current?.sender !== undefined && clients.markActive(effect.client, current.sender))
-          ctx.watch(current.sender, 'gone', effect.client)
+        if (current !== undefined && ctx.sender !== undefined && clients.markActive(effect.client, ctx.sender))
+          ctx.watch(ctx.sender, 'gone', effect.client)
         break
       case 'unwatch': {
         const forgotten = clients.markIdle(effect.client)

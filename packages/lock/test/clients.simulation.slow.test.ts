@@ -203,6 +203,23 @@ test.for([
   })
 })
 
+test("acquire() is not aborted by another request's signal, failure or repeats", () =>
+  simulate(1, async sim => {
+    const locks = await sim.spawn(lockServer)
+    const lock = mutex(locks, 'm')
+    const [ofHolder, ofQuitter] = [new AbortController(), new AbortController()]
+    const held = await lock.acquire({ signal: ofHolder.signal })
+    const patient = lock.using(() => 'entered', { lease: LEASE_MS })
+    const quitter = lock.acquire({ signal: ofQuitter.signal }).catch(codeOf)
+    await sim.sleep(LEASE_MS)
+    ofHolder.abort()
+    ofQuitter.abort()
+    expect(await quitter).toBe('aborted')
+    await held.release()
+    expect(await patient).toBe('entered')
+    expect(await Promise.all(times(5, n => lock.using(() => n)))).toEqual([0, 1, 2, 3, 4])
+  }))
+
 describe('a fan-out beyond 1,000 requests', () => {
   test('waits in the client, in order, where waits and signals still apply', () =>
     simulate(1, async sim => {
