@@ -388,7 +388,9 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
         from pg_stat_user_tables t where schemaname = '${schema}'`,
       )
       expect(read.filter(({ rows }) => Number(rows) > 0).length).toBeGreaterThanOrEqual(tables.length)
-      expect(read.filter(({ rows }) => Number(rows) > 1_000)).toEqual([])
+      // each of the two sweeps of the full table also reads one page for the repair of wake-ups
+      const maxRows = (table: string): number => 1_000 + (table === 'message' ? 2 * 1_024 : 0)
+      expect(read.filter(({ relname, rows }) => Number(rows) > maxRows(relname))).toEqual([])
     })
   })
 
