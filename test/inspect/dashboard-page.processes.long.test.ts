@@ -371,7 +371,7 @@ describe('actions', () => {
         .getByRole('main')
         .getByRole('button', { name: / node a$/ })
         .allTextContents(),
-    ).toEqual(['Drain'])
+    ).toEqual(['Drain', 'Decommission'])
     await show(page, 'nodes/b')
     expect(await act(page, 'Declare down', { 'to confirm': 'b' })).toMatch(SUCCESS)
     await show(page, 'nodes/a')

@@ -33,7 +33,8 @@ export function Table<Row>(props: TableProps<Row>): VNode {
   const [order, setOrder] = useState<Order>()
   const [limit, setLimit] = useState(pageSize)
   const held = useHeldRows(sorted(rows, columns, order).slice(0, limit), keyOf, JSON.stringify([order, limit]))
-  const needsRoom = columns.length > MAX_NARROW_COLUMNS || columns.some(({ kind }) => kind === 'wide')
+  const needsRoom =
+    columns.length > MAX_NARROW_COLUMNS || columns.some(({ kind }) => kind === 'wide' || kind === 'actions')
   return (
     <div class={needsRoom ? 'table many-columns' : 'table few-columns'}>
       <Waiting count={held.waiting} />
