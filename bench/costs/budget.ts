@@ -19,7 +19,7 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   'thread-ask': { calls: 131.5, margin: 0.02 },
   pool: { calls: 165.5, margin: 0.05 },
   run: { calls: 152, margin: 0.05 },
-  'thread-channel': { calls: 78.5, margin: 0.03 },
+  'thread-channel': { calls: 65.5, margin: 0.03 },
   'fan-out': { calls: 87.6, frames: 0.032, margin: 0.1 },
   'thread-spawn': { calls: 503, margin: 0.02 },
   move: { calls: 2060, margin: 0.06 },

@@ -26,7 +26,7 @@ import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import type { ChannelThread } from './thread.ts'
 import { wakeFlushes } from './remote/send-order.ts'
 import { cancellationOf } from '../turns/cancellation/cancellable-ask.ts'
-import { type Alone, MIN_STREAM_ROOM } from '../platform.ts'
+import { MIN_STREAM_ROOM } from '../platform.ts'
 import { shieldOf } from '../turns/cancellation/shields.ts'
 
 /** The number of channel operations between two checks of whether to yield, if the platform sets no pace. */
@@ -181,8 +181,9 @@ export class Channels {
     this.takeBack(wait)
     return wait
   }
+  /** Returns a positive number for a proxy or a loan, which also names its stream of values. */
   nextIncarnation(): number {
-    return (this.#lastIncarnation = (this.#lastIncarnation + 1) & 0x7fff_ffff)
+    return (this.#lastIncarnation = (this.#lastIncarnation % 0x7fff_ffff) + 1)
   }
 
   // ── frames ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -198,6 +199,10 @@ export class Channels {
     const sends = (op & frame.CODE) === frame.PUT || op === frame.SEND
     if (entry.held !== undefined) value = encoded(this.core, value)
     else outbound.value(sends, wait !== undefined && wait.claimAt >= 0, value)
+    // User code that ran while the value was encoded may have closed the channel.
+    if (proxy.closed && sends && op !== frame.PUT_BACK) throw closedError(this.idOf(proxy.key), 'send')
+    const isStreamed = op === frame.PUT && proxy.slots.credit >= MIN_STREAM_ROOM && entry.held === undefined
+    if (isStreamed && outbound.append(entry.homeThread, proxy.incarnation)) return true
     message.op = op
     message.key = proxy.key
     message.origin = platform.thread
@@ -206,15 +211,14 @@ export class Channels {
     message.ticket = ticket
     message.claimAt = wait === undefined ? -1 : wait.claimAt
     message.claimWord = wait === undefined ? 0 : wait.claimWord
-    // User code that ran while the value was encoded may have closed the channel.
-    if (proxy.closed && sends && op !== frame.PUT_BACK) throw closedError(this.idOf(proxy.key), 'send')
     if (entry.held !== undefined) return this.#hold(entry, message, value)
     // Only a PUT to a channel that drops on overflow may be refused by a full queue. Flow control bounds the rest.
     return outbound.channel(
       entry.homeThread,
       message,
       op !== frame.PUT || proxy.overflow === 'wait',
-      op === frame.PUT && proxy.slots.credit >= MIN_STREAM_ROOM ? 'streamed' : wait === undefined,
+      wait === undefined,
+      isStreamed ? proxy.incarnation : 0,
     )
   }
 
@@ -227,12 +231,13 @@ export class Channels {
     seq: number,
     incarnation: number,
     value?: HeldValue,
-    alone: Alone = true,
+    stream = 0,
   ): void {
     const message = this.#message
     const { outbound, platform } = this.core
     if (thread === platform.thread) return this.#answer(op, key, ticket, seq, incarnation, value)
     outbound.value(op === frame.VALUE || op === frame.FAILED || op === frame.NOTICE, false, value)
+    if (stream !== 0 && outbound.append(thread, stream)) return
     message.op = op
     message.key = key
     message.origin = platform.thread
@@ -240,7 +245,7 @@ export class Channels {
     message.life = incarnation
     message.ticket = ticket
     message.claimAt = -1
-    outbound.channel(thread, message, true, alone)
+    outbound.channel(thread, message, true, true, stream)
   }
 
   /** The short way of `receive`, for a frame that needs no forwarding. Returns false if it has not handled the frame. */

@@ -167,7 +167,7 @@ function read32(bytes: Uint8Array, at: number): number {
 // A direct-mapped cache of recently decoded strings. A hit is compared in full, so it never returns a wrong string.
 const STRING_CACHE_SLOTS = 256
 const stringCache: string[] = new Array<string>(STRING_CACHE_SLOTS).fill('')
-// One scratch array per length. Spreading an array of the exact length is the fastest way to build a short string.
+// One scratch array per length. Applying `fromCharCode` to an array of the exact length is the fastest way to build a short string.
 const unitsOf = Array.from({ length: MAX_SHORT_STRING_LENGTH + 1 }, (_, length) => new Array<number>(length).fill(0))
 
 function readString(bytes: Uint8Array, at: number, length: number): string | typeof NOT_PRIMITIVE {
@@ -191,7 +191,7 @@ function makeString(bytes: Uint8Array, at: number, length: number, slot: number)
     if (unit > 0x7f) return NOT_PRIMITIVE
     units[i] = unit
   }
-  const text = String.fromCharCode(...units)
+  const text = String.fromCharCode.apply(undefined, units)
   stringCache[slot] = text
   return text
 }

@@ -87,7 +87,7 @@ export class Lanes {
    * Posts the first `length` bytes of a 4-aligned scratch buffer, whose first word is that length. Returns false if the
    * frame is refused: the backlog for that thread is full, or `reclaim` has been called for the thread.
    */
-  post(to: number, frame: Uint8Array, length: number, system: boolean, mustDeliver = false): boolean {
+  post(to: number, frame: Uint8Array, length: number, system: boolean, mustDeliver = false, stream = 0): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (frame !== this.#scratch) this.#adopt(frame)
     if (writer === undefined) return this.#holdUnsent(to, length, system || mustDeliver)
@@ -95,20 +95,27 @@ export class Lanes {
       writer.touched = true
       this.#touched.push(writer)
     }
-    return writer.post(this.#scratchWords, frame, length, system, mustDeliver)
+    return writer.post(this.#scratchWords, frame, length, system, mustDeliver, stream)
   }
 
   /**
    * Posts a frame to thread `to`, and at once makes it visible there, with all frames posted to that thread earlier.
    */
-  send(to: number, frame: Uint8Array, length: number, system: boolean, isStreamed = false): boolean {
+  send(to: number, frame: Uint8Array, length: number, system: boolean, stream = 0): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (frame !== this.#scratch) this.#adopt(frame)
     if (writer === undefined) return this.#holdUnsent(to, length, system)
-    const posted = writer.post(this.#scratchWords, frame, length, system, false)
-    if (isStreamed) writer.stream()
+    const posted = writer.post(this.#scratchWords, frame, length, system, false, stream)
+    if (stream !== 0) writer.stream()
     else writer.flush()
     return posted
+  }
+  /** Adds a part of a scratch buffer to the last frame for thread `to`, if that frame is of `stream` and still unread. */
+  append(to: number, stream: number, bytes: Uint8Array, start: number, length: number): boolean {
+    const writer = this.#writers[to]
+    if (writer?.openStream !== stream) return false
+    if (bytes !== this.#scratch) this.#adopt(bytes)
+    return writer.append(this.#scratchWords, bytes, start, length)
   }
   /** Makes all later frames to thread `to`, including system frames, arrive after all frames posted so far. */
   barrier(to: number): void {
@@ -258,6 +265,11 @@ export class Lanes {
   #handleTableChange(receive: Receive): void {
     const { threadTable } = this.memory
     this.#changes = threadTable.changes(this.slot)
+    // What this thread sends from now on must not join a frame that a reader has found before the change.
+    for (let thread = 0; thread < threadTable.incarnations; thread++) {
+      const writer = this.#writers[thread]
+      if (writer !== undefined) writer.openStream = 0
+    }
     for (let thread = 0; thread < threadTable.incarnations; thread++) {
       if (thread === this.self || !threadTable.gone(thread)) continue
       if (this.#reportedGone[thread] !== true) this.#reportGone(thread, receive)

@@ -7,7 +7,7 @@
 // - A frame whose first fragment went to an earlier reader, or whose rest never came, is dropped and counted in
 //   `broken`.
 
-import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, TAKEN, TIMED, WANT } from './lane.ts'
+import { FIRST, FRAGMENT_HEADER, HEAD, LAST, OPEN, SKIP, SYSTEM, TAIL, TAKEN, TIMED, WANT } from './lane.ts'
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
@@ -69,17 +69,18 @@ export class LaneReader {
   /** Makes the producer signal again, and wakes this thread for the frames so far. */
   endTimed(): void {
     Atomics.store(this.#header, TIMED, 0)
-    if (this.loadTail() !== this.#at) this.#threadTable.signal(this.#slot, this.#fromSlot)
+    if (this.#isBefore(this.loadTail())) this.#threadTable.signal(this.#slot, this.#fromSlot)
   }
 
   /** Delivers up to `budget` frames before position `tail`. Returns true if none of those is left. */
   read(receive: Receive, budget: number, tail = this.loadTail()): boolean {
     const words = this.#words
     let left = budget
-    while (this.#at !== tail && left > 0) {
+    while (this.#isBefore(tail) && left > 0) {
       const at = this.#at & this.#mask
-      const length = words[at >> 2] as number
+      let length = words[at >> 2] as number
       if (length > 0) {
+        if ((length & OPEN) !== 0) length = Atomics.and(words, at >> 2, ~OPEN) & ~OPEN
         this.#take((length + 7) & ~7)
         receive(this.#bytes, words, at, length, this.from)
         left--
@@ -92,7 +93,10 @@ export class LaneReader {
       if (((this.#at - this.#released) | 0) >= this.#quarter) this.#release(tail)
     }
     if (this.#at !== this.#released) this.#release(tail)
-    return this.#at === tail
+    return !this.#isBefore(tail)
+  }
+  #isBefore(position: number): boolean {
+    return ((position - this.#at) | 0) > 0
   }
 
   /** Discards incomplete frames because their sender is dead, and counts them as broken. */

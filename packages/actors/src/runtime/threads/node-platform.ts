@@ -16,7 +16,6 @@ import { systemSerializers } from '../../core/thread/serializers.ts'
 import {
   FIRST_REMOTE_THREAD,
   type LocalNode,
-  type Alone,
   type PathAnswer,
   type StoreConnection,
   type VaultRecord,
@@ -332,8 +331,9 @@ export class NodePlatform implements ThreadPlatform {
     frame: Uint8Array,
     length: number,
     system: boolean,
-    alone: Alone = false,
+    alone = false,
     mustDeliver = false,
+    stream = 0,
   ): boolean {
     const lanes = this.lanes!
     const loop = this.#loop!
@@ -347,12 +347,16 @@ export class NodePlatform implements ThreadPlatform {
     if (sharing?.lastId[0]) sharing.posting(frame)
     const isAtOnce = alone && !loop.slicing
     const posted = isAtOnce
-      ? lanes.send(to, frame, length, system, alone === 'streamed')
-      : lanes.post(to, frame, length, system, mustDeliver)
+      ? lanes.send(to, frame, length, system, stream)
+      : lanes.post(to, frame, length, system, mustDeliver, stream)
     // The loop flushes the posted frames at the end of its batch of actor work.
     if (!isAtOnce || lanes.stalledTo(to)) loop.wake()
     if (!posted) sharing?.arrived(frame)
     return posted
+  }
+  append(to: number, stream: number, bytes: Uint8Array, start: number, length: number): boolean {
+    if (this.keepAlive !== undefined && !this.#loop!.slicing) this.keepAlive.noteActivity()
+    return this.lanes!.append(to, stream, bytes, start, length)
   }
 
   load(source: Source): Promise<BehaviorValue> {

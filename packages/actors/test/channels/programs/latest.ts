@@ -1,5 +1,5 @@
 // A receiver whose progress a blocked thread can see.
-import { goroutine, type Receiver } from '@troupe/actors'
+import { behavior, goroutine, type Receiver } from '@troupe/actors'
 
 export const showLatest = goroutine(
   import.meta,
@@ -11,3 +11,23 @@ export const showLatest = goroutine(
     }
   },
 )
+
+/** Makes a channel whose home is on the thread of its receiver. */
+export const latestDisplay = behavior(import.meta, {
+  name: 'latestDisplay',
+  state: () => ({}),
+  handlers: {
+    open(ctx, latest: Int32Array) {
+      const { sender, receiver } = ctx.channel<number>({ capacity: 4_096 })
+      ctx.go(showLatest(receiver, latest))
+      return sender
+    },
+    /** Sets the gate to 1, reads no frame until it is 2, and ends the thread. */
+    crashAt(_ctx, gate: Int32Array) {
+      Atomics.store(gate, 0, 1)
+      Atomics.notify(gate, 0)
+      Atomics.wait(gate, 0, 1)
+      process.exit(1)
+    },
+  },
+})

@@ -19,11 +19,13 @@ export const refillOf = (prefetch: number): number => Math.ceil(prefetch / 2)
 /** A receiver that queues again after each value, as long as its loop has room for more. */
 class PrefetchWaiter extends RemoteWaiter {
   readonly #refill: number
+  readonly #stream: number
   #demand: number
 
   constructor(home: Home, thread: number, ticket: number, prefetch: number) {
     super(home, thread, ticket, undefined)
     this.#refill = refillOf(prefetch)
+    this.#stream = home.core.channels.nextIncarnation()
     this.#demand = prefetch
   }
   override refill(): void {
@@ -35,8 +37,8 @@ class PrefetchWaiter extends RemoteWaiter {
 
   protected override tell(op: number, value?: HeldValue): void {
     const { core, chan, peers, receivers } = this.home
-    const alone = op === VALUE && this.#demand > MIN_STREAM_ROOM ? 'streamed' : true
-    core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, PREFETCHED, 0, value, alone)
+    const stream = op === VALUE && this.#demand > MIN_STREAM_ROOM ? this.#stream : 0
+    core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, PREFETCHED, 0, value, stream)
     if (op !== VALUE) peers!.waiters.drop(this)
     else if (--this.#demand > 0) receivers.add(this)
   }
