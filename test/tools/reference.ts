@@ -5,6 +5,7 @@
 // of that name.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { root } from '../harness/run.ts'
 import {
   callOf,
@@ -83,7 +84,31 @@ function wrapped(text: string): string {
     .join('\n\n')
 }
 
-function written(entry: Source, section: Section): string {
+/** A type whose table is on the page already. */
+interface Listed {
+  readonly name: string
+  readonly heading: string
+  readonly members: readonly Row[]
+}
+/** Fewer repeated rows are quicker to read than a link is to follow. */
+const MIN_LINKED_ROWS = 4
+
+/** The table of a type, in which a link stands for the rows that an earlier table has. */
+function tableWithoutRepeats(type: Listed, earlier: Listed[]): string[] {
+  const links: string[] = []
+  let { members } = type
+  for (const other of earlier) {
+    const repeated = members.filter(member => other.members.some(row => isDeepStrictEqual(row, member)))
+    if (repeated.length < MIN_LINKED_ROWS) continue
+    members = members.filter(member => !repeated.includes(member))
+    const names = repeated.map(({ name }) => code(name.replace(/[(<].*/, ''))).join(', ')
+    links.push(wrapped(`It also has these members of [\`${other.name}\`](#${anchor(other.heading)}): ${names}.`))
+  }
+  earlier.push({ ...type, members })
+  return members.length > 0 || links.length === 0 ? [membersTable(members, type.name === 'Events'), ...links] : links
+}
+
+function written(entry: Source, section: Section, listed: Listed[]): string {
   const parts = [`## ${section.title}`]
   if (section.text !== undefined) parts.push(wrapped(linked(section.text)))
   for (const one of section.whole ?? []) {
@@ -94,7 +119,8 @@ function written(entry: Source, section: Section): string {
     if (name !== section.title || callOf(found, name) !== name) parts.push(`### ${callOf(found, name)}`)
     parts.push(wrapped(linked(docAt(found.source, found.at, name).text)))
     const isType = /^(TSInterface|Class)Declaration$/.test(found.node.type)
-    if (isType) parts.push(membersTable(membersOf(found), name === 'Events'))
+    if (isType)
+      parts.push(...tableWithoutRepeats({ name, heading: callOf(found, name), members: membersOf(found) }, listed))
   }
   const rows = (section.rows ?? []).map(name => {
     const found = find(entry, name)
@@ -134,7 +160,8 @@ const page = (title: string, parts: readonly string[]): string => `${[NOTICE, `#
 
 function entryPage(entry: Entry): string {
   checkSections(entry)
-  const sections = entry.sections.map(section => written(entryOf(entry.of), section))
+  const listed: Listed[] = []
+  const sections = entry.sections.map(section => written(entryOf(entry.of), section, listed))
   return page(`@troupe/${entry.of}`, ['[API reference](../api.md) lists the other entry points.', ...sections])
 }
 

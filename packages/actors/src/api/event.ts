@@ -33,7 +33,7 @@ export interface EventOptions {
   /**
    * Stores each event until actors have read it: `jetstream`, from `@troupe/actors/nats`. Unless the actor is persistent
    * or replicated, the turn that emits it ends once it is stored.
-   * @default only the actor's followers receive it
+   * @default only the actor's current subscribers receive it
    */
   durable?: EventStore
 }

@@ -82,7 +82,7 @@ export interface Clustered extends NodeMaintenance {
    * Drains this node, leaves the cluster and closes the system. Actors that could not move end. `deadline` is for all
    * of that, `stopping` hooks included. By default it is 30,000 ms, and longer while hooks keep ending. Rejects with
    * CloseIncomplete as `close` does.
-   * Outside a cluster it is `close({ deadline })`. A second call returns the result of the first.
+   * Outside a cluster it lets supervised goroutines finish their job, and closes. A second call returns the result of the first.
    */
   leave(options?: { deadline?: number }): Promise<Drained>
   /** All nodes of the cluster, this one first. Empty if this process is no node. */
