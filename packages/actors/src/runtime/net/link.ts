@@ -15,7 +15,7 @@ import { LinkSession, type SessionLimits } from '../../core/links/session.ts'
 import type { PendingConnection } from './pending-connection.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from './transport.ts'
 
-/** The events of a link. They are called from the event loop, never from within a call to the link. */
+/** The events of a link. They are called from the event loop, and from no call to the link but `fail`. */
 export interface LinkEvents {
   /** The link has a new connection. Called before any record from that connection. */
   attached(link: Link): void
@@ -70,7 +70,7 @@ export class Link {
       opened: () => {},
       data: bytes => this.#data(bytes),
       drained: () => this.#session.drained(),
-      ended: end => this.#fail(end),
+      ended: end => this.fail(end),
     }
     const beat = (bytes: Uint8Array, start: number, end: number) => events.beat(this, bytes, start, end)
     const record: TakeRecord = (kind, bytes, start, end) =>
@@ -132,6 +132,11 @@ export class Link {
   cut(): void {
     this.#disconnect(connection => connection.destroy())
   }
+  /** Like `cut`, but calls `detached`. */
+  fail(why: ConnectionEnd | LinkFailed): void {
+    this.cut()
+    this.#events.detached(this, why)
+  }
   /**
    * Gives up the peer, so that this incarnation is never connected again. Data already written, such as the reason,
    * still arrives.
@@ -177,7 +182,7 @@ export class Link {
       this.#session.receive(bytes)
     } catch (error) {
       // A handler may have closed the connection before it threw.
-      if (this.#current === current) this.#fail(error instanceof LinkFailed ? error : refused(this.id, error))
+      if (this.#current === current) this.fail(error instanceof LinkFailed ? error : refused(this.id, error))
       return
     }
     if (this.#session.owesAck) this.#cancelTimer ??= this.#after(ACK_DELAY_MS, () => this.#acknowledge())
@@ -185,10 +190,6 @@ export class Link {
   #acknowledge(): void {
     this.#cancelTimer = undefined
     if (this.#session.owesAck) this.#session.acknowledge()
-  }
-  #fail(why: ConnectionEnd | LinkFailed): void {
-    this.cut()
-    this.#events.detached(this, why)
   }
   #leave(): void {
     this.#current = undefined

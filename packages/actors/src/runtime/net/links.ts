@@ -140,6 +140,16 @@ export class Links {
     return link
   }
 
+  /**
+   * Closes the connections to all admitted peers, so that each is admitted again. Reports each link as `detached`,
+   * because a peer that does the same meanwhile does not notice the close, and then neither node would dial.
+   */
+  reconnect(): void {
+    const message = 'the handshake must be repeated'
+    for (const pending of [...this.#pending.keys()]) if (pending.peer !== undefined) pending.refuse('busy', message)
+    for (const link of [...this.#links.values()]) if (link.attached) link.fail({ reason: 'closed', message })
+  }
+
   /** Closes all links, handshakes and listeners. */
   async close(): Promise<void> {
     this.#closed = true
