@@ -96,7 +96,8 @@ test('all that one disk has is served again, grows back, and keeps the old disks
   await again.ask.pass(keysAgain.at('ann'), 1)
   await expect.poll(() => keysAgain.at('ann').ask.get()).toBe(8)
   expect(await (await alone.spawn(available(views))).ask.add(1)).toBe(4)
-  expect(alone.health()).toEqual({ member: true, majority: true, leaving: false })
+  const { replicas: _census, ...health } = alone.health()
+  expect(health).toEqual({ member: true, majority: true, leaving: false })
   expect(logs.find(({ text }) => text.startsWith('recovered 4 replicated groups'))?.data).toContainEqual(
     expect.objectContaining({ group: 'tally', lastEntryAt: expect.any(Date), lostNodes: ['b', 'c'] }),
   )

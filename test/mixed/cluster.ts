@@ -54,7 +54,7 @@ export class Member extends TestProcess {
     const timeout = setTimeout(() => late.reject(new Error(`after ${PATIENCE} ms, ${this.#whoWaits()}`)), PATIENCE)
     try {
       const done = await Promise.race([this.find<Done>(message => message.number === number), late.promise])
-      if ('error' in done) throw new Error(done.error)
+      if ('error' in done) throw new Error(done.error, { cause: this.#whoWaits() })
       return done.value
     } finally {
       this.#waiting.delete(number)
