@@ -34,6 +34,8 @@ export type News =
   | { readonly answered: number; readonly alone: number }
   | 'rests'
   | 'liked'
+  /** A node without atomicity is between the two commits of a transaction. */
+  | 'split'
   | { readonly shown: Readonly<Record<string, Shown>> }
   /** Of `rolling`: an addition that was answered. */
   | { readonly added: readonly [key: string, id: string] }

@@ -32,7 +32,7 @@ const [accounts, clocks, orders] = await Promise.all([
   system.spawn(sharded(persistent(clock), { shards: SHARDS })),
   system.spawn(sharded(order, { shards: SHARDS })),
 ])
-if (splitsCommits) splitJointCommits(system)
+if (splitsCommits) splitJointCommits(system, () => tell('split'))
 
 function transact(transfer: Transfer): Promise<number> {
   return transaction(

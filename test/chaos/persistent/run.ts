@@ -45,6 +45,8 @@ class Run implements Stage {
   readonly #effects = join(this.#folder, 'effects.jsonl')
   /** Emits the name of a node whose process has ended. */
   readonly #ends = new EventEmitter()
+  /** Emits 'split' when a node is between two commits that should be one. */
+  readonly #gaps = new EventEmitter()
   readonly #ready = new Set<string>()
   readonly #faults: Record<string, number> = {}
   readonly #violations: string[] = []
@@ -96,6 +98,7 @@ class Run implements Stage {
       if (left.length === 0) left = [...only]
       const [name] = left.splice(this.below(left.length), 1) as [string]
       await sleep(CALM_MS)
+      if (this.#options.without === 'atomicity') await within(RECOVERY_TIMEOUT_MS, once(this.#gaps, 'split'))
       await FAULTS[name]!.run(this, NODES[this.below(NODES.length)]!)
       add(this.#faults, name)
       await this.allReady(`after '${name}'`)
@@ -141,6 +144,7 @@ class Run implements Stage {
 
   #receive(node: string, news: News | 'ended'): void {
     if (news === 'ready') this.#ready.add(node)
+    else if (news === 'split') this.#gaps.emit('split')
     else if (news === 'ended') {
       this.#ready.delete(node)
       this.#ends.emit(node)

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { System } from '@troupe/actors'
 import type { StoreClient } from '../../../packages/actors/test/fixtures/internals.ts'
 
-/** Long enough that some transaction is nearly always between its two commits. */
+/** Long enough for a fault that begins with the gap. */
 const GAP_MS = 400
 
 /** The nodes run the built packages, whose symbol for a system's thread is not that of the sources. */
@@ -15,8 +15,8 @@ function storeOf(system: System): StoreClient {
   return Reflect.get(system, scopeOwner).call(system).storeClient
 }
 
-/** Call it when a persistent group is spawned. */
-export function splitJointCommits(system: System): void {
+/** Call it when a persistent group is spawned. `onGap` is called after each first commit. */
+export function splitJointCommits(system: System, onGap: () => void): void {
   const store = storeOf(system)
   const send = store.send.bind(store)
   store.send = async operation => {
@@ -25,6 +25,7 @@ export function splitJointCommits(system: System): void {
     const { others, ...first } = operation
     const { group, key, epoch } = operation
     await send({ ...first, kind: 'commit', group, key, epoch })
+    onGap()
     await sleep(GAP_MS)
     return (await send({ kind: 'commit', group, key, epoch, others })) as never
   }
