@@ -76,7 +76,7 @@ export class LaneReader {
   read(receive: Receive, budget: number, tail = this.loadTail()): boolean {
     const words = this.#words
     let left = budget
-    while (this.#isBefore(tail) && left > 0) {
+    while (((tail - this.#at) | 0) > 0 && left > 0) {
       const at = this.#at & this.#mask
       let length = words[at >> 2] as number
       if (length > 0) {
