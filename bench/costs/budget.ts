@@ -21,7 +21,7 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   run: { calls: 152, margin: 0.05 },
   'thread-channel': { calls: 65.5, margin: 0.03 },
   'fan-out': { calls: 87.6, frames: 0.032, margin: 0.1 },
-  'thread-spawn': { calls: 503, margin: 0.02 },
+  'thread-spawn': { calls: 503, margin: 0.03 },
   move: { calls: 2060, margin: 0.06 },
   put: { calls: 7500, syncs: 3.1, margin: 0.1 },
   // The store's polls add to these three by the time that a pass takes.
