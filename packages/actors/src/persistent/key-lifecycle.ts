@@ -349,6 +349,13 @@ export class KeyLifecycle {
   }
   #reincarnateSoon(why: string): void {
     const { cell, core, id } = this.#activation
-    core.later(0, () => cell.extra!.transactions === this.#activation && reincarnate(cell, new NotStored(id, why)))
+    core.later(0, () => {
+      if (cell.extra!.transactions !== this.#activation) return
+      const { awaitingCall, visit } = this.#activation
+      // A visit may have passed its call to the process that keeps the key.
+      if (cell.status === 'running')
+        awaitingCall?.failAsker(new NotStored(id, why, visit === undefined ? 'no' : 'unknown'))
+      reincarnate(cell, new NotStored(id, why))
+    })
   }
 }

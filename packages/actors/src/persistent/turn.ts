@@ -4,6 +4,7 @@
 // - A turn that returns or refuses is committed. One that faults is taken back. So is one whose refusal says that the
 //   call has not run, as when it has escaped from an ask.
 // - No reply or refusal leaves before all earlier turns are stored, also from a readonly handler.
+// - If a turn ends because its key is lost or cannot be read, its asker gets `not-stored` and not a fault, so it retries.
 // - A tell that is lost with a failed commit becomes a dead letter. A stored message is simply still there.
 import type { Asker } from '../core/actors/ask.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
@@ -16,7 +17,7 @@ import { MESSAGES } from '../core/turns/extra.ts'
 import { type Turn, isPromise } from '../core/turns/turn.ts'
 import type { Activation } from './activation.ts'
 import type { Changes } from './changes.ts'
-import { isAnswer } from './errors.ts'
+import { isAnswer, NotStored } from './errors.ts'
 import type { Transaction } from './transaction.ts'
 
 export type Outcome = { readonly value: unknown } | { readonly error: unknown }
@@ -55,6 +56,7 @@ export function runTurn(
   }
   awaits.set(handler, true)
   transaction?.origin.onAwait()
+  activation.awaitingCall = call
   return Promise.resolve(value).then(
     result => call.end({ value: result }, true),
     (error: unknown) => call.end({ error: toRefusal(error) }, true),
@@ -88,7 +90,7 @@ export function runHook(activation: Activation, run: () => unknown): unknown {
   return isPromise(result) ? Promise.resolve(result).then(commit, abort) : commit()
 }
 
-class HandlerCall {
+export class HandlerCall {
   readonly #activation: Activation
   readonly #turn: Turn
   /** Kept here, as a forward takes the asker off its turn. */
@@ -124,6 +126,7 @@ class HandlerCall {
 
   end(outcome: Outcome, hasAwaited: boolean): unknown {
     const transaction = this.transaction
+    if (this.#activation.awaitingCall === this) this.#activation.awaitingCall = undefined
     // A turn that was cut off has lost its transaction, and its asker has an error.
     if (!this.#turn.ended) {
       try {
@@ -136,6 +139,14 @@ class HandlerCall {
     return outcome.value
   }
 
+  /** Fails the asker before the core would, which knows the error only as the cause of a fault. */
+  failAsker(error: NotStored): void {
+    const { asker, ended } = this.#turn
+    if (asker === undefined || ended) return
+    this.#takeReply(asker)
+    asker.fail(this.#activation.core.failures.toTroupeError(error))
+  }
+
   #finish(outcome: Outcome, hasAwaited: boolean): void {
     const { transactions, commits } = this.#activation
     const transaction = this.transaction
@@ -145,6 +156,8 @@ class HandlerCall {
       // The data of a refusal may show what earlier turns have done.
       if (outcome.error instanceof Refusal && this.#turn.asker !== undefined && !commits.isStored)
         this.#holdReply(outcome, false, 1)
+      if (outcome.error instanceof NotStored && outcome.error.actor === this.#activation.id)
+        this.failAsker(outcome.error)
       return
     }
     if ('error' in outcome && transaction?.delivery !== undefined && this.#putsOff(transaction, outcome.error)) return
@@ -182,6 +195,12 @@ class HandlerCall {
     if (fate === 'forwarded') this.#asker?.fail(core.failures.fault(error, cell.address, method.name))
   }
 
+  /** Keeps the core from replying when the handler ends. */
+  #takeReply({ sender }: Asker): void {
+    this.#turn.from = sender
+    this.#turn.head &= ~ASKED
+  }
+
   /** Throws if a synchronous handler has overrun its deadline, which the core would notice only after the commit. */
   #checkDeadline(): void {
     const { core, id } = this.#activation
@@ -214,9 +233,7 @@ class HandlerCall {
         if (error !== undefined) fail(error)
       }, reads)
     }
-    // The core must not reply when the handler returns.
-    turn.from = asker.sender
-    turn.head &= ~ASKED
+    this.#takeReply(asker)
     const answer = this.#copyOf(outcome)
     commits.after(error => {
       if (error !== undefined) fail(error)

@@ -1,10 +1,11 @@
 // Nodes that the cluster has gone on without reach the store again, before they know. SEEDS=2000 looks longer.
 import { behavior, type TroupeError } from '@troupe/actors'
-import { persistent } from '@troupe/actors/persistent'
+import { persistent, rows } from '@troupe/actors/persistent'
 import { type Simulation, simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { receiver } from '../../../actors/test/fixtures/activation-access.ts'
+import { outcome } from './script.ts'
 
 const SEEDS = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 100) / 20) }, (_, at) => at + 1)
 const KEYS = ['awake', 'new', 'taken over']
@@ -12,7 +13,10 @@ const KEYS = ['awake', 'new', 'taken over']
 const counter = behavior(import.meta, {
   name: 'counter',
   state: () => ({ count: 0 }),
-  handlers: { add: (ctx, by: number) => (ctx.state.count += by) },
+  handlers: {
+    add: (ctx, by: number) => (ctx.state.count += by),
+    readRow: ctx => rows(ctx, 'log').get(1),
+  },
 })
 
 function countersOn(system: Simulation) {
@@ -49,3 +53,22 @@ test.each(SEEDS)('an expelled node that still trusts its lease stores nothing (s
     { nodes: 1, threads: seed % 3 },
   ),
 )
+
+test('an ask rejects with not-stored if the store refuses a read of its handler', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const system = cluster.system('a')
+      const key = (await countersOn(system)).at('awake')
+      await key.ask.add(1)
+      system.store.isDown = true
+      const answer = outcome(key.ask.readRow())
+      await system.sleep(20)
+
+      const expelled = cluster.expel('a')
+      system.store.isDown = false
+      expect(await answer).toBe('not-stored, ran: no')
+      await expelled
+    },
+    { nodes: 1, threads: 0 },
+  ))

@@ -66,7 +66,8 @@ describe('after the store has lost commits', () => {
       const restore = sim.store.backup()
       await a.ask.set(1)
       restore()
-      await expect(a.ask.get(1)).rejects.toThrow('the store has lost')
+      const message = expect.stringContaining('the store has lost')
+      await expect(a.ask.get(1)).rejects.toMatchObject({ code: 'not-stored', ran: 'no', message })
     }))
 
   test('a turn that was under way fails, and stores nothing', () => {
@@ -77,13 +78,13 @@ describe('after the store has lost commits', () => {
       const restore = sim.store.backup()
       await a.ask.add(10)
       await storeOf(sim).send({ kind: 'commit', ...A, key: 'b', epoch: 0, state: '1' })
-      const answer = a.ask.slow().catch(() => 'failed')
+      const answer = outcome(a.ask.slow())
       await sim.sleep(50)
       restore()
       await storeOf(sim).send({ kind: 'claim', ...A, key: 'b' })
       await sim.sleep(50)
       gate.resolve()
-      expect([await answer, await a.ask.add(1), faults]).toEqual(['failed', 2, []])
+      expect([await answer, await a.ask.add(1), faults]).toEqual([NOT_STORED, 2, []])
     })
   })
 
