@@ -4,7 +4,7 @@
 // - A turn that returns or refuses is committed. One that faults is taken back. So is one whose refusal says that the
 //   call has not run, as when it has escaped from an ask.
 // - No reply or refusal leaves before all earlier turns are stored, also from a readonly handler.
-// - If a turn ends because its key is lost or cannot be read, its asker gets `not-stored` and not a fault, so it retries.
+// - If a turn ends because its key is lost or cannot be read, its asker gets `not-stored`, after which it may ask again.
 // - A tell that is lost with a failed commit becomes a dead letter. A stored message is simply still there.
 import type { Asker } from '../core/actors/ask.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'

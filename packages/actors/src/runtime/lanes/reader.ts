@@ -76,6 +76,7 @@ export class LaneReader {
   read(receive: Receive, budget: number, tail = this.loadTail()): boolean {
     const words = this.#words
     let left = budget
+    // This is `#isBefore`, written out because a call for each frame shows in `pnpm costs`.
     while (((tail - this.#at) | 0) > 0 && left > 0) {
       const at = this.#at & this.#mask
       let length = words[at >> 2] as number
