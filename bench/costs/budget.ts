@@ -24,7 +24,6 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   'thread-spawn': { calls: 503, margin: 0.03 },
   move: { calls: 2060, margin: 0.06 },
   put: { calls: 7500, syncs: 3.1, margin: 0.1 },
-  // The store's polls add to these three by the time that a pass takes.
   write: { calls: 446, roundTrips: 1.02, statements: 4, commits: 1, syncs: 1, logBytes: 210, margin: 0.05 },
   transaction: { calls: 1570, roundTrips: 1.02, statements: 8, commits: 1, syncs: 1, logBytes: 484, margin: 0.05 },
   job: { calls: 4800, roundTrips: 6.6, statements: 50, commits: 5, syncs: 5, logBytes: 6440, margin: 0.1 },

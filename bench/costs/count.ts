@@ -1,12 +1,14 @@
 // `count.ts OPERATION FOLDER` prints the `Count` of one operation as JSON. main.ts starts it, once for each operation.
 //
-// Invariant: a figure is the least of several passes, as a busy machine only adds timers and smaller batches to it.
+// A figure is the least of several passes, as a busy machine makes batches smaller. What an idle system does in the time of
+// a pass is subtracted: otherwise heartbeats and polls would make an operation cost more on a slower machine.
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { thread } from '@troupe/actors'
 import { postgresUrl } from '../peers/postgres.ts'
-import { type Cost, MEASURES } from './budget.ts'
+import { type Cost, type Measure, MEASURES } from './budget.ts'
 import { callMeter, runMeter } from './call-meter.ts'
 import { DatabaseMeter } from './database-meter.ts'
 
@@ -17,6 +19,9 @@ export interface Count {
 }
 
 const PASSES = 5
+const IDLE_MS = 500
+/** What heartbeats and the store's polls add to. */
+const TIMER_MEASURES: readonly Measure[] = ['calls', 'roundTrips', 'statements']
 const LISTED_FUNCTIONS = 60
 /** The method of `Outbound` that posts each frame of a channel. */
 const POSTS_FRAME = 'channel'
@@ -54,25 +59,41 @@ async function readCalls(): Promise<Map<string, number>> {
   return byFunction
 }
 
-const passes: Cost[] = []
-let byFunction = new Map<string, number>()
-for (let n = 0; n < PASSES; n++) {
+interface Sample {
+  readonly cost: Cost
+  readonly elapsed: number
+  readonly byFunction: Map<string, number>
+}
+
+async function sample(work: () => Promise<unknown>): Promise<Sample> {
   await database?.reset()
   await readCalls()
   syncs = frames = 0
-  await pass()
-  byFunction = await readCalls()
+  const start = performance.now()
+  await work()
+  const elapsed = performance.now() - start
+  const byFunction = await readCalls()
   const calls = byFunction.values().reduce((sum, each) => sum + each)
-  if (countsFrames && frames === 0) throw new Error(`no function '${POSTS_FRAME}' has posted a frame`)
-  if (n > 0) passes.push({ calls, frames, syncs, ...(await database?.read()) }) // the first pass fills caches
+  return { cost: { calls, frames, syncs, ...(await database?.read()) }, elapsed, byFunction }
 }
 
+await sample(pass) // fills caches
+const passes: Sample[] = []
+while (passes.length < PASSES - 1) passes.push(await sample(pass))
+if (countsFrames && frames === 0) throw new Error(`no function '${POSTS_FRAME}' has posted a frame`)
+// The lesser of two counts, as the aftermath of the last pass falls into the first.
+const idle = [await sample(() => sleep(IDLE_MS)), await sample(() => sleep(IDLE_MS))]
+
 const cost: Cost = {}
-for (const measure of MEASURES) cost[measure] = Math.min(...passes.map(each => each[measure] ?? 0)) / count
+for (const measure of MEASURES) {
+  const idleRates = idle.map(each => (each.cost[measure] ?? 0) / each.elapsed)
+  const perMs = TIMER_MEASURES.includes(measure) ? Math.min(...idleRates) : 0
+  cost[measure] = Math.min(...passes.map(each => (each.cost[measure] ?? 0) - perMs * each.elapsed)) / count
+}
 if (database !== undefined) {
   await system.close()
   cost.syncs = (await database.close()) / (PASSES * count)
 }
-const frequent = [...byFunction].toSorted((a, b) => b[1] - a[1]).slice(0, LISTED_FUNCTIONS)
+const frequent = [...passes.at(-1)!.byFunction].toSorted((a, b) => b[1] - a[1]).slice(0, LISTED_FUNCTIONS)
 console.log(JSON.stringify({ cost, functions: frequent.map(([name, calls]) => [name, calls / count]) } satisfies Count))
 process.exit()

@@ -35,9 +35,11 @@ export class DatabaseMeter {
 
   /** Returns the counts since `reset`. */
   async read(): Promise<Cost> {
+    // `pg_get_wal_records_info` refuses an empty range.
     const text = `select sum(calls) filter (where toplevel)::int as "roundTrips", sum(calls)::int as statements,
-        (select count(*)::int from pg_get_wal_records_info($1, pg_current_wal_flush_lsn()) where record_type = 'COMMIT')
-          as commits,
+        case when pg_current_wal_flush_lsn() = $1 then 0 else
+          (select count(*)::int from pg_get_wal_records_info($1, pg_current_wal_flush_lsn()) where record_type = 'COMMIT')
+        end as commits,
         (pg_current_wal_flush_lsn() - $1)::int as "logBytes"
       from pg_stat_statements`
     return (await this.#client.query<Cost>(text, [this.#position])).rows[0]!
