@@ -34,7 +34,7 @@ import { LateChanges } from './state/late-changes.ts'
 import { StoredState } from './state/stored-state.ts'
 import { PersistentThread, type StoringThread } from './thread.ts'
 import { type Transaction, TransactionOutbox, Transactions } from './transaction.ts'
-import type { HandlerCall } from './turn.ts'
+import type { AwaitingCall } from './turn.ts'
 import type { Visit } from './visit.ts'
 import { upcomingReceipts } from './idempotency/waiting-calls.ts'
 import { runAs } from '../core/actors/running-code.ts'
@@ -67,8 +67,8 @@ export class Activation implements ActorTransactions, CommitOwner {
   startReminders: StartReminders | undefined = undefined
   /** Set if the key may have been at work in a crash. */
   probation: Probation | undefined = undefined
-  /** The call whose handler has awaited and not ended yet. */
-  awaitingCall: HandlerCall | undefined = undefined
+  /** The handler that has awaited and not ended yet, or the joint transaction that holds the actor. */
+  awaitingCall: AwaitingCall | undefined = undefined
   /** Set by a workflow. */
   steps: RunningSteps | undefined = undefined
   /** True if the latest transaction that has changed the state has forgotten the key. */

@@ -90,7 +90,13 @@ export function runHook(activation: Activation, run: () => unknown): unknown {
   return isPromise(result) ? Promise.resolve(result).then(commit, abort) : commit()
 }
 
-export class HandlerCall {
+/** A turn that is under way, and whose asker must learn that the key is lost. */
+export interface AwaitingCall {
+  /** Fails the asker before the core would, which knows the error only as the cause of a fault. */
+  failAsker(error: NotStored): void
+}
+
+class HandlerCall implements AwaitingCall {
   readonly #activation: Activation
   readonly #turn: Turn
   /** Kept here, as a forward takes the asker off its turn. */
@@ -139,7 +145,6 @@ export class HandlerCall {
     return outcome.value
   }
 
-  /** Fails the asker before the core would, which knows the error only as the cause of a fault. */
   failAsker(error: NotStored): void {
     const { asker, ended } = this.#turn
     if (asker === undefined || ended) return

@@ -16,10 +16,11 @@ import { Expired, InvalidCall, NotSendable, relocated, OVERLOAD, type TroupeErro
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import { Dialogue, type Order, type Report } from './dialogue.ts'
-import { isAnswer } from '../errors.ts'
+import { isAnswer, NotStored } from '../errors.ts'
 import { Origin } from '../origin.ts'
 import { receiptName } from '../idempotency/receipts.ts'
 import type { Transaction } from '../transaction.ts'
+import type { AwaitingCall } from '../turn.ts'
 
 const ABORT: Order = { kind: 'abort' }
 /** A transaction may take this much longer than the quicker of the last two, as its commit may wait for a batch. */
@@ -75,7 +76,7 @@ function isWanted(activation: Activation): boolean {
 }
 
 /** It stands in for the asker of its turn, so the core reports a fault or a cut-off turn to the coordinator. */
-class Participant implements Asker {
+class Participant implements Asker, AwaitingCall {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
   readonly startedAt: number
@@ -111,6 +112,7 @@ class Participant implements Asker {
 
   async run(joined: Report): Promise<void> {
     const { admission, cell, core } = this.#activation
+    this.#activation.awaitingCall = this
     try {
       let order = await this.#nextOrder(joined)
       while (order.kind === 'probe') order = await this.#nextOrder({ value: isWanted(this.#activation) })
@@ -123,9 +125,14 @@ class Participant implements Asker {
     } finally {
       if (core.platform.now() > this.until - 1) admission.provenRefusals += admission.refusedJoins + 1
       admission.refusedJoins = 0
+      if (this.#activation.awaitingCall === this) this.#activation.awaitingCall = undefined
       this.#origin.held = undefined
       this.#takeBack()
     }
+  }
+
+  failAsker(error: NotStored): void {
+    this.fail(this.#activation.core.failures.toTroupeError(error))
   }
 
   async #nextOrder(report: Report): Promise<Order> {
@@ -158,6 +165,7 @@ class Participant implements Asker {
       return { value: await activation.follow(this.#open(), () => handler(this.#ctx, ...call.args)) }
     } catch (thrown) {
       const error = toRefusal(thrown)
+      if (error instanceof NotStored && error.actor === activation.id) this.failAsker(error)
       if (!isAnswer(error)) throw error
       return { refusal: core.failures.tracedRefusal(error, cell.address, call.handler) }
     } finally {
