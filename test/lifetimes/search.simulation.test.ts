@@ -18,6 +18,7 @@ const KNOWN_SEEDS = {
     477, // a stopped goroutine must cancel the handler that it awaits
     553, // a finished job of `started` must not run again
     624, // a restarted actor must not fail on its own earlier lock
+    29_502_018, // an unnamed job whose child ends after a leave's waiting time must not run again
     130,
     150,
     232,

@@ -266,6 +266,43 @@ test('an unnamed goroutine starts again if it returns because its worker has mad
     expect([starts, running]).toEqual([2, 1])
   }))
 
+const STARTERS: Record<string, Body> = {
+  'a child that it awaits': ctx => ctx.go(call(invoice, 2_300)).done,
+  'a child on another node': ctx => ctx.go(call(invoice, 2_300), { on: node('c') }).done,
+  'a grandchild': ctx => ctx.go(call(STARTERS['a child that it awaits']!)).done,
+  'a child that it has stopped': async ctx => {
+    const child = ctx.go(call(ctx => ctx.shield(() => invoice(ctx, 2_300))))
+    await ctx.sleep(10)
+    await child.stop()
+  },
+}
+test.for(Object.keys(STARTERS))('an unnamed job completes once if %s ends after the waiting time of a leave', which =>
+  staged(async ({ a, cluster, spawn }) => {
+    await spawn(ctx => ctx.go(call(STARTERS[which]!)), plain)
+    await cluster.leave('b', { deadline: 4_000 })
+    await a.sleep(5_000)
+    expect([starts, completed]).toEqual([1, 1])
+  }),
+)
+
+test.for(['its worker on another node', "its worker's worker", 'a worker that it does not await'])(
+  'an unnamed goroutine that returns starts again if %s has made way',
+  which =>
+    staged(async ({ a, cluster, spawn }) => {
+      const near: Body = ctx => ctx.go(call(poll)).done
+      const starter: Body = async ctx => {
+        if (which.includes('another node')) return await ctx.go(call(poll), { on: node('c') }).done
+        if (which.includes("worker's")) return await ctx.go(call(near)).done
+        ctx.go(call(poll), { on: node('c') })
+        return await ctx.sleep(2_050)
+      }
+      await spawn(ctx => ctx.go(call(starter)), plain)
+      await cluster.leave('b', { deadline: 4_000 })
+      await a.sleep(1_000)
+      expect([starts, running]).toEqual([2, 1])
+    }),
+)
+
 test('a second call joins the running goroutine, and starts a new one after its end or its stop', () =>
   staged(async ({ spawn, a, reports }) => {
     const ref = await spawn()

@@ -158,10 +158,17 @@ function endInTime({ cell, ended, needsOvertime }: GoroutineRunner): void {
 /** Resolves when the goroutine has ended. If another must go on with its work, its sends have arrived by then. */
 export async function endOf(runner: GoroutineRunner): Promise<AdoptionAnswer> {
   const [end] = await Promise.allSettled([runner.ended])
+  await runner.judgeTasks()
   if (runner.hasEndedByItself)
     return end.status === 'fulfilled' ? ['value', end.value] : ['error', end.reason as TroupeError]
   await flushSends(threadOf(runner.cell).channels, runner.cell)
   return 'ended'
+}
+
+/** Resolves when a goroutine has ended: with false if it has ended by itself, and with true if not or if that is unknown. */
+export async function makesWay(core: ContextThread, goroutine: Address): Promise<boolean> {
+  if (!threadSupports(core, goroutine.home, 'supervisedGoroutines')) return true
+  return typeof (await core.calls.adoptGoroutine(goroutine, 'await', []).catch(() => 'ended')) === 'string'
 }
 
 /**

@@ -42,7 +42,7 @@ import * as turns from '../turns/turns.ts'
 import { INCARNATION_ENDED } from '../turns/cancellation/waits.ts'
 import { birthOf } from '../frames/channel-frame.ts'
 import { isErrorOfIdleWait, TrackedAbort } from '../turns/legacy/rules.ts'
-import { markUnfinished } from './goroutine-adoption.ts'
+import { makesWay, markUnfinished } from './goroutine-adoption.ts'
 import type { SupervisedEntry } from './goroutine-supervisor.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { takeOutput } from './producer.ts'
@@ -129,6 +129,8 @@ export class GoroutineRunner {
   readonly #shieldsAbove: Shields | undefined
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
+  /** Those that were asked to end, with whether each has made way. Until `judgeTasks`, the work counts as unfinished. */
+  #askedTasks: Map<Task, Promise<boolean>> | undefined = undefined
   #outcome: GoroutineOutcome | undefined = undefined
   /** True if the body's return has completed its work, whether or not it was stopped or cut. */
   #isComplete = false
@@ -171,7 +173,7 @@ export class GoroutineRunner {
     return this.#senders !== undefined
   }
   get hasEndedByItself(): boolean {
-    const isUndisturbed = (this.stopped ?? this.#cut) === undefined && !this.isUnfinished
+    const isUndisturbed = (this.stopped ?? this.#cut ?? this.#askedTasks) === undefined && !this.isUnfinished
     return this.#isComplete || (this.hasBegun && isUndisturbed)
   }
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
@@ -257,10 +259,20 @@ export class GoroutineRunner {
   /** Decides whether a body that was asked to end, or was cut, has ended because of that. */
   #judgeEnd(error: unknown): void {
     if (this.#makesWay(error)) markUnfinished(this.cell)
+    // Only an undisturbed return can wait for the answers, and only for those of goroutines that have ended.
+    const isDisturbed = (error ?? this.#cut) !== undefined
+    for (const task of this.#askedTasks?.keys() ?? []) this.isUnfinished ||= isDisturbed || this.#started.has(task)
     if (error !== undefined) return
     this.#isComplete = this.isExplicit
       ? this.supervised?.kind === 'job'
       : this.#cut !== undefined && !this.isUnfinished && !CancelScope.of(this.cell).isSeen
+  }
+
+  /** After the end: notes if a goroutine that this one has started has made way, which leaves their work unfinished. */
+  async judgeTasks(): Promise<void> {
+    if (this.#askedTasks === undefined || this.isUnfinished) return
+    if ((await Promise.all(this.#askedTasks.values())).includes(true)) this.isUnfinished = true
+    this.#askedTasks = undefined
   }
 
   /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
@@ -360,14 +372,19 @@ export class GoroutineRunner {
     if (this.#reachesAll) return
     this.#reachesAll = true
     this.awaitLateChild ??= child => this.passRequestTo(child)
-    for (const task of this.#started) this.passRequestTo(Task.addressOf(task))
+    for (const task of this.#started) this.#passRequestToTask(task)
     for (const child of childrenOf(this.cell)) this.passRequestTo(child)
+  }
+  #passRequestToTask(task: Task): void {
+    const address = Task.addressOf(task)
+    // Below a group or a supervised goroutine, each reports by itself that it has made way. One that is stopped cannot.
+    if (this.#reachesAll && (this.supervised ?? this.owner) === undefined && !Task.isStopped(task))
+      (this.#askedTasks ??= new Map()).set(task, makesWay(threadOf(this.cell), address))
+    this.passRequestTo(address)
   }
   passRequestTo(goroutine: Address): void {
     this.needsOvertime = this.supervised === undefined
     if (!this.#reachesAll) return
-    // Outside of groups and supervised goroutines, nobody tells a starter whether its goroutines have made way.
-    this.isUnfinished ||= (this.supervised ?? this.owner) === undefined && this.#started.size > 0
     this.#afterShields(() => runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine)))
   }
   limitEndRequest(): void {
@@ -427,7 +444,7 @@ export class GoroutineRunner {
     this.checkNotStopping('go')
     const { task, ended } = go(host, what, rest)
     this.#started.add(task)
-    this.passRequestTo(Task.addressOf(task))
+    this.#passRequestToTask(task)
     if (this.stopped !== undefined) this.#afterShields(() => void task.stop())
     const forget = (): void => void this.#started.delete(task)
     ended.then(forget, forget)

@@ -86,6 +86,9 @@ export class Task {
   static addressOf(task: Task): Address {
     return task.#address
   }
+  static isStopped(task: Task): boolean {
+    return task.#isStopped
+  }
 
   get id(): ActorId {
     return this.#address.id
