@@ -5,7 +5,7 @@ export { backoffMs } from './client/backoff.ts'
 export { supportsAt, unsealReceived } from './hosting/large-values.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { foldersIn } from './disk/folders-in.ts'
-export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
+export { type LockHolder, lockHolderOf, unowned } from './hosting/detached.ts'
 export {
   isDrained,
   isMember,

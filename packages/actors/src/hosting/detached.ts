@@ -29,6 +29,13 @@ import { runningCode, runWith } from '../core/actors/running-code.ts'
 export function detached<B>(ref: Ref<B>): Ref<B> {
   return withLimits(ref, { lasting: true })
 }
+/**
+ * Returns a copy of the ref whose messages come from no actor. An internal actor's background work needs it to ask that
+ * actor: the ask would otherwise count as one of whichever turn is open, and fail with AskCycle.
+ */
+export function unowned<B>(ref: Ref<B>): Ref<B> {
+  return (ref as unknown as ActorRef).bound(undefined) as unknown as Ref<B>
+}
 function withLimits<B>(ref: Ref<B>, more: AskLimits): Ref<B> {
   const { owner, limits } = ref as unknown as ActorRef
   return (ref as unknown as ActorRef).bound(owner, { ...limits, ...more }) as unknown as Ref<B>

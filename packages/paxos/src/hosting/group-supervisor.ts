@@ -24,7 +24,6 @@ import {
   clock,
   composed,
   declareTraits,
-  detached,
   findOrSpawn,
   registeredName,
   remainingTime,
@@ -32,7 +31,7 @@ import {
   sites,
   spawnOnWorker,
 } from '@troupe/actors/hosting'
-import { backoffMs } from '@troupe/actors/internal'
+import { backoffMs, unowned } from '@troupe/actors/internal'
 import { inBackground } from './admission.ts'
 import { sleepingKeysOf } from './sleeping-keys.ts'
 import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.ts'
@@ -291,12 +290,13 @@ function queueCheck(ctx: SupervisorContext): void {
   ctx.state.isCalm = false
   if (ctx.state.isQueued === true) return
   ctx.state.isQueued = true
-  const self = detached(ctx.self as unknown as Ref<{ look(step: number): boolean }>).with({ deadline: Infinity })
+  const self = unowned(ctx.self as unknown as Ref<{ look(step: number): boolean }>).with({ deadline: Infinity })
   let step = 0
   // a repair keeps its permit between steps, or thousands of new replicas would run beside those that they replace
   const run = (): Promise<unknown> =>
     retry({ every: BUSY_CHECK_INTERVAL_MS }, async () => !(await self.ask.look(step++)))
-  inBackground(ctx, 'check', run).catch(() => {}) // the supervisor has stopped
+  // a last step ends `isQueued`, without which the key would never be checked again
+  inBackground(ctx, 'check', run).catch(() => self.tell.look(MAX_REPAIR_STEPS))
 }
 /** Returns true if another step must follow. */
 async function runQueuedCheck(ctx: SupervisorContext, kind: ReplicaKind, step: number): Promise<boolean> {
