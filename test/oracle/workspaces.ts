@@ -1,7 +1,7 @@
 // Puts the programs of a release on the built packages of some commit, in a temporary folder.
 //
 // Invariant: both sides of a comparison have the same programs and the same dependencies. Only Troupe's packages differ.
-import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { linkDependencies } from '../harness/copied-workspace.ts'
 import { node, root, run } from '../harness/run.ts'
@@ -27,6 +27,8 @@ export async function createWorkspace(folder: string, programs: string, packages
   // Without its manifest, a folder in packages/ is no package, and its tests find the installed one by its name.
   for (const manifest of globSync('packages/*/package.json', { cwd: workspace })) rmSync(join(workspace, manifest))
   linkDependencies(workspace)
+  // The benchmarks of whole programs take the installed files as their input.
+  symlinkSync(join(root, 'node_modules/.pnpm'), join(workspace, 'node_modules/.pnpm'))
   for (const name of readdirSync(join(source, 'packages')))
     install(join(source, 'packages', name), join(workspace, 'node_modules/@troupe', name))
   return workspace
