@@ -76,10 +76,16 @@ const poll = behavior(import.meta, {
       while (ctx.state.votes.value === 0) await sleep(10)
       return [ctx.state.votes.value, ctx.caller !== undefined]
     },
+    pause: (_ctx, ms: number) => sleep(ms),
     quit: ctx => ctx.stop(),
     read: ctx => plain(ctx.state),
   },
-  options: { read: { readonly: true }, voteTooLate: { deadline: 100 }, nextVote: { interleave: true } },
+  options: {
+    read: { readonly: true },
+    pause: { readonly: true },
+    voteTooLate: { deadline: 100 },
+    nextVote: { interleave: true },
+  },
 })
 
 test('a change outside of a turn reaches all copies at once', async () => {
@@ -145,6 +151,29 @@ test('a handler keeps its `interleave` and its `deadline` in a session, and with
     }
   })
 })
+
+test.each([
+  ['ask', (key: Ref<typeof poll>) => key.ask.pause(1_500)],
+  ['ask that expires first', (key: Ref<typeof poll>) => key.with({ deadline: 1_200 }).ask.pause(1_500)],
+])(
+  'a session call that waits for its changes succeeds if they arrive during the turn of another %s',
+  async (_, pause) => {
+    await withCopies(poll, {}, async copies => {
+      ;({ sleep } = copies)
+      const [near, far] = [copies.groups[0].at('k'), copies.groups[2].at('k')]
+      await far.ask.read()
+      const heal = copies.isolate('c')
+      const own = session(near)
+      await own.ask.vote()
+      const read = session(far, own.seen).ask.read()
+      await sleep(20)
+      const paused = pause(far).catch(() => {})
+      heal()
+      expect(await read).toMatchObject({ votes: 1 })
+      await paused
+    })
+  },
+)
 
 test('a side with too few nodes starts an actor that has a `started` hook for a readonly call', async () => {
   await withCopies(poll, { least: 2 }, async ({ groups, isolate, sleep }) => {

@@ -30,11 +30,11 @@ export function detached<B>(ref: Ref<B>): Ref<B> {
   return withLimits(ref, { lasting: true })
 }
 /**
- * Returns a copy of the ref whose messages come from no actor. An internal actor's background work needs it to ask that
+ * Returns a copy of the ref whose messages come from no actor. A host's background work needs it to ask its own
  * actor: the ask would otherwise count as one of whichever turn is open, and fail with AskCycle.
  */
-export function unowned<B>(ref: Ref<B>): Ref<B> {
-  return (ref as unknown as ActorRef).bound(undefined) as unknown as Ref<B>
+export function unowned<R extends object>(ref: R): R {
+  return (ref as unknown as ActorRef).bound(undefined) as unknown as R
 }
 function withLimits<B>(ref: Ref<B>, more: AskLimits): Ref<B> {
   const { owner, limits } = ref as unknown as ActorRef

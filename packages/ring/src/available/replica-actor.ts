@@ -21,6 +21,7 @@ import {
   stateOfParent,
   writeCall,
 } from '@troupe/actors/hosting'
+import { unowned } from '@troupe/actors/internal'
 import { deferReply } from '../sharding/deferred-reply.ts'
 import { definitionOf, type Handler } from '../sharding/definition.ts'
 import type { Replica } from './protocol/replica.ts'
@@ -165,7 +166,8 @@ function runInSession(ctx: Context, call: RoutedCall, run: (format: ReplyFormat)
 function retryWhenCaughtUp(ctx: Context, replica: Replica<object>, seen: VersionVector, call: RoutedCall): unknown {
   const [builtIn, ...written] = writeCall(call)
   const [method, args] = hostOf(ctx)!.envelopes.wrap(builtIn, written)
-  const retry = (ctx.self as unknown as UntypedRef).with({ deadline: remainingTime(ctx), caller: ctx.caller }).ask
+  const self = unowned(ctx.self as unknown as UntypedRef)
+  const retry = self.with({ deadline: remainingTime(ctx), caller: ctx.caller }).ask
   const answer = waitForChanges(ctx.self.id, replica, seen).then(() => retry[method]!(...args))
   return deferReply(ctx, answer)
 }
