@@ -26,5 +26,9 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       tests: /goroutines\.threads.*is no use once it has ended/,
       why: 'Cleanup may read ctx.signal and ctx.mailbox after the end.',
     },
+    {
+      tests: /plain\.threads.*is not advised for a built-in class/,
+      why: "The error for a file's Blob names the cause, and what to send instead.",
+    },
   ],
 }
