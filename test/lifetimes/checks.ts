@@ -16,7 +16,7 @@ import {
 } from './model.ts'
 import { flatten, SEMAPHORE_PERMITS, type StepOf } from './program.ts'
 
-const MAX_BACKOFF_MS = 2_000
+export const MAX_BACKOFF_MS = 2_000
 const INTERRUPTIBLE = new Set<Span['kind']>(['sleep', 'fetch', 'receive', 'select', 'send', 'acquire', 'idle'])
 
 /** Each job completes once, or its failure has a reason. Call it before the program stops its actors. */

@@ -11,6 +11,7 @@ import {
   checkLocks,
   checkRestart,
   checkStandingWork,
+  MAX_BACKOFF_MS,
 } from './checks.ts'
 import { checkJobs, checkShields } from './explicit-checks.ts'
 import { causesOf, History, type Span } from './history.ts'
@@ -69,6 +70,7 @@ class Execution {
   readonly #ending = new Set<string>()
   readonly #channelErrors: unknown[] = []
   #env!: Environment
+  #restartsEndAt = 0
 
   constructor(program: Program, system: Simulation, cluster?: SimulatedNodes) {
     this.#program = program
@@ -132,7 +134,11 @@ class Execution {
     system.on('fault', ({ actor, decision, error, method }) => {
       // The checks may run before the actor has started again. checkRestart judges the cause.
       const state = this.#history.spans.find(({ actorId, endedAt }) => actorId === actor && endedAt === undefined)
-      if (decision === 'restart' && state && state.startedAt + FAULT_EVENT_MS < clock.now()) this.#history.cancel(state)
+      if (decision === 'restart' && state) {
+        if (state.startedAt + FAULT_EVENT_MS < clock.now()) this.#history.cancel(state)
+        // So young a state may be the one that has failed, or its successor. The next start tells them apart.
+        else this.#restartsEndAt = clock.now() + MAX_BACKOFF_MS
+      }
       // Piped work that fails because its actor is stopping costs no state.
       const isAfterStop = decision === 'stop' && causesOf(error).some(({ name }) => name === 'TurnEnded')
       if (method === 'body') faults.push(String(error))
@@ -174,7 +180,8 @@ class Execution {
       const isDisturbed = history.spans.some(span => span.kind === 'main' && history.isRunning(span))
       history.areWorkersPaused = this.#system.now() > since + (isDisturbed ? HANG_MS / 2 : BUSY_MS)
       const open = history.spans.filter(span => history.isRunning(span) && !isEndless(span))
-      quiet = open.length === 0 ? quiet + 1 : 0
+      const mayRestart = this.#system.now() < Math.min(this.#restartsEndAt, since + HANG_MS)
+      quiet = open.length === 0 && !mayRestart ? quiet + 1 : 0
       if (open.length === 0 || this.#system.now() < since + HANG_MS) continue
       // Once the main program has lost a channel, nobody serves those who wait on it.
       if (this.#channelErrors.length === 0)
