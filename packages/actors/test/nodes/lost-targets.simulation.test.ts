@@ -29,6 +29,13 @@ const desk = behavior(import.meta, {
     ping: () => 'pong',
   },
 })
+/** Its child has neither a name nor a checkpoint, so nothing revives it. */
+const parent = behavior(import.meta, {
+  name: 'parent',
+  state: () => ({}),
+  handlers: { child: ctx => ctx.spawn(echo) },
+})
+const echo = behavior(import.meta, { name: 'echo', state: () => ({}), handlers: { ping: () => 'pong' } })
 const watcher = behavior(import.meta, {
   name: 'watcher',
   state: () => ({ why: 'alive' }),
@@ -140,6 +147,22 @@ test.each(SEEDS)('an actor that was lost after a move is reported as lost, not a
   }),
 )
 
+test.each(SEEDS)('asks that wait for the revival of a thread fail as lost if their actor stays lost: seed %i', seed =>
+  simulateNodes(seed, async cluster => {
+    quiet(cluster)
+    const a = cluster.system('a')
+    const ref = await (await a.spawn(parent, undefined, { on: node('b') })).ask.child()
+    await ref.move(node('c'))
+    await ref.ask.ping()
+    await a.sleep(100)
+    cluster.system('c').loseThread(1)
+    const outcomes: { value: unknown }[] = []
+    for (let count = 0; count < 100; count++, await a.sleep(2)) outcomes.push(outcomeOf(ref.ask.ping()))
+    await a.sleep(IDLE_MS)
+    expect(new Set(outcomes.map(({ value }) => (value as Error).name))).toEqual(new Set(['ThreadLost']))
+  }),
+)
+
 test('an ask through a lost origin ends, though the actor is reported alive before the loss is known', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     await simulateNodes(seed, async cluster => {
@@ -196,6 +219,27 @@ test.each(SEEDS)('messages that follow a move are handled if the move is undone:
   }
   expect(undone).toBeGreaterThan(0)
 })
+
+async function moveAfterLoss(cluster: SimulatedNodes): Promise<void> {
+  quiet(cluster)
+  const a = cluster.system('a')
+  const ref = await movedDesk(a, 'b', 'd')
+  await a.sleep(IDLE_MS)
+  await ref.ask.ping() // the origin now has frames on the way through d
+  await ref.move(node('c'))
+  await a.sleep(a.random() * 20)
+  cluster.system('c').loseThread(1)
+  await a.sleep(IDLE_MS)
+  await ref.move(node('b'))
+  await ref.move(node('d'))
+  expect(await ref.ask.ping()).toBe('pong')
+}
+
+// With seed 11, d forwards the origin's fence to the lost thread. With 38, d also finds its route unused meanwhile.
+test.each([...new Set([11, 38, ...seedsFrom(1, SEARCHED_SEEDS)])])(
+  'move succeeds after an actor is revived from a thread that it had just reached: seed %i',
+  seed => simulateNodes(seed, moveAfterLoss, { nodes: 4 }),
+)
 
 async function askWhileNodesEnd(cluster: SimulatedNodes): Promise<void> {
   const a = cluster.system('a')

@@ -23,6 +23,9 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   barrierTicket = 0
   /** The total length of the frames in `held`. */
   heldBytes = 0
+  /** The fence that was unanswered at the last sweep, and the number of sweeps since the first that found it. */
+  #sweptFence = 0
+  #sweepsUnanswered = 0
   /** The cell that accepts frames: the live actor, or its arriving copy. */
   get receivingCell(): Cell | undefined {
     return this.phase === 'arriving' || this.resident ? this.cell : undefined
@@ -44,6 +47,16 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   /** Holds frames ahead of the others. They may be too many for the arguments of `unshift`. */
   holdFirst(frames: readonly HeldFrame[]): void {
     for (const frame of frames.concat(this.release(this.held.length))) this.hold(frame)
+  }
+  /**
+   * Also resends a fence that stays unanswered, at doubling intervals. The one that a loss resends at once may be
+   * forwarded to the lost thread too, by a thread that learns of the loss later.
+   */
+  override sweep(): boolean {
+    this.#sweepsUnanswered = this.fence !== 0 && this.fence === this.#sweptFence ? this.#sweepsUnanswered + 1 : 0
+    this.#sweptFence = this.fence
+    if (this.#core().peers.someLost && Number.isInteger(Math.log2(this.#sweepsUnanswered))) this.resendFence()
+    return super.sweep()
   }
   #core(): MovingThread {
     return this.address.core as MovingThread

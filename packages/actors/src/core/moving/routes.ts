@@ -6,7 +6,7 @@
 // - A held or forwarded frame has the ROUTED layout in words 6 and 7 (core/frames/frame.ts).
 // - This thread's frames are sent as user frames, and forwarded frames as system frames, which are never refused. A
 //   fence is a user frame, so it stays behind both.
-import type { Address } from '../actors/address.ts'
+import type { ActorLocation, Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import * as frame from '../frames/frame.ts'
 import { type HeldFrame, isMessage, routedCopy, wordsOf } from '../frames/frame.ts'
@@ -177,6 +177,7 @@ export class Routes extends MovedAddresses {
     switch (effect.do) {
       case 'fence':
         this.busy.add(route)
+        if (this.core.peers.someLost) this.scheduleSweep() // a sweep resends a fence that is lost
         return void this.core.outbound.send(
           effect.to,
           fenceFrame(route.address, effect.kind, route.self, effect.ticket),
@@ -302,6 +303,8 @@ export class Routes extends MovedAddresses {
     const route = routeOf(known) ?? this.routeTo(address)
     route.cell = cell
     route.begin(cell.extra!.epoch)
+    // The origin may still send through earlier threads of the actor, which keep their routes until it says otherwise.
+    route.originEpoch = 0
     this.flush(route)
     this.settled(route)
   }
@@ -332,7 +335,9 @@ export class Routes extends MovedAddresses {
     const cell = this.core.directory.at(address)
     const { outbound, platform, peers } = this.core
     const ended = cell === undefined && route?.resident !== true
-    if (ended) this.ended(address)
+    // The report does not say how the actor has ended. If its last known thread is lost, held asks may be retried.
+    const isLost = route !== undefined && !address.local && this.#isOnLostThread(route)
+    if (ended) this.ended(address, isLost ? 'lost' : 'stopped')
     const epoch = route?.epoch ?? cell?.extra?.epoch ?? 0
     const origin = peers.lastReplacement(address.home)
     if (!ended && origin !== platform.thread) outbound.handoff(origin, address, MOVED, REVIVED, epoch, platform.thread)
@@ -345,9 +350,7 @@ export class Routes extends MovedAddresses {
   ended(address: Address, reason: 'stopped' | 'lost' = 'stopped'): void {
     const route = routeOf(address)
     if (route !== undefined) {
-      const { peers } = this.core
-      const isLost = reason === 'lost' && peers.hasLost(route.threadId) && !peers.hasEnded(route.threadId)
-      if (isLost && address.local) this.recordLoss(address, route)
+      if (reason === 'lost' && address.local && this.#isOnLostThread(route)) this.recordLoss(address, route)
       this.core.groups.noteGone(route)
       for (const heldFrame of route.held) if (isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
       this.#drop(route)
@@ -356,6 +359,10 @@ export class Routes extends MovedAddresses {
     }
     // Answering the held frames can release others, which create a new route.
     if (this.of(address).route === undefined) this.removeCanonical(address)
+  }
+
+  #isOnLostThread({ threadId }: ActorLocation): boolean {
+    return this.core.peers.hasLost(threadId) && !this.core.peers.hasEnded(threadId)
   }
 
   /** Schedules a sweep for unused routes, unless one is scheduled. */
