@@ -179,6 +179,40 @@ test('an ask through a lost origin ends, though the actor is reported alive befo
   }
 })
 
+test.each(['before', 'with'])(
+  'an ask ends if its actor moves to a node that is being lost, and its origin is lost %s that node',
+  async when => {
+    let lost = 0
+    for (let killAtMs = 0; killAtMs < 60; killAtMs += 2) {
+      await simulateNodes(
+        killAtMs,
+        async cluster => {
+          quiet(cluster)
+          const a = cluster.system('a')
+          const ref = await movedDesk(a, 'b', 'c')
+          const target = when === 'with' ? 'b' : 'd'
+          if (when === 'before') cluster.kill('b')
+          await a.sleep(IDLE_MS)
+          await ref.move(node('c'))
+          const asked = outcomeOf(ref.with({ deadline: Infinity }).ask.wait())
+          await a.sleep(100)
+          outcomeOf(ref.move(node(target)))
+          await a.sleep(killAtMs)
+          cluster.kill(target)
+          // These calls keep the route in use, so no sweep checks it.
+          for (let count = 0; count < 20; count++, await a.sleep(500)) outcomeOf(ref.ask.ping())
+          outcomeOf(ref.ask.answer())
+          await a.sleep(100)
+          if (asked.value instanceof NodeLost) lost++
+          else expect(asked.value).toBe('answered')
+        },
+        { nodes: 4 },
+      )
+    }
+    expect(lost).toBeGreaterThan(0)
+  },
+)
+
 test('an actor that is revived after its origin has left is not taken for lost', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     await simulateNodes(seed, async cluster => {

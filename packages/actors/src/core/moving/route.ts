@@ -544,6 +544,15 @@ export class Route<Held = unknown> {
     if (this.fence === 0) return
     this.#emit({ do: 'fence', to: this.via, stamp: this.stamp, kind: 'way', ticket: this.fence }, this)
   }
+  /**
+   * If no origin can be asked, sends a fence to learn whether the actor is still where it was before the latest loss.
+   * Returns true while the answer is outstanding.
+   */
+  confirmOrphan(): boolean {
+    if (!this.isOrphan || this.phase !== 'away' || this.confirmedEpoch === this.epoch) return false
+    if (this.fence === 0 && this.blockedByLossOf < 0) this.#sendFence('way')
+    return true
+  }
   /** Records the replacement of a lost thread. The replacement may itself be lost. */
   onReplaced(thread: number, replacement: number): void {
     if (this.origin === thread) {
