@@ -148,7 +148,8 @@ async function ask({ handles }: Environment, step: StepOf<'ask'>, span: Span): P
   const call = (): Promise<void> =>
     handles.actors[step.actor]!.with(abortOption(step, span)).ask[step.handler](span.id, handlesFor(step, handles))
   if (!step.isShared) return await call()
-  const key = `${span.state!.id} ${step.actor}`
+  // A promise does not follow its actor to another node.
+  const key = `${span.state!.id} ${span.node} ${step.actor}`
   const shared = sharedAsks.get(key) ?? { span, reply: call().finally(() => sharedAsks.delete(key)) }
   sharedAsks.set(key, shared)
   if (shared.span !== span) span.children.push(shared.span)

@@ -31,7 +31,7 @@ const KNOWN_SEEDS = {
     4_354,
     4_753,
   ],
-  explicit: [48, 89, 137, 969, 2_989, 4_782, 24_555_221],
+  explicit: [48, 89, 137, 969, 2_989, 4_782, 13_943_358, 24_555_221],
 }
 
 describe.for(['named', 'explicit'] as const)('in the %s style', style => {
