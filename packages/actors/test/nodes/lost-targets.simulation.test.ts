@@ -313,7 +313,8 @@ async function askWhileNodesEnd(cluster: SimulatedNodes): Promise<void> {
   expect(outcomes.filter(({ value }) => value === 'open')).toEqual([])
 }
 
-test.each(seedsFrom(1, SEARCHED_SEEDS))(
+// With the first seed, an actor moves back to its origin's node just as that is killed.
+test.each([31_000_312, ...seedsFrom(1, SEARCHED_SEEDS)])(
   'every ask ends without a deadline, however actors move and nodes end: seed %i',
   seed => simulateNodes(seed, askWhileNodesEnd, { nodes: 4 }),
 )

@@ -89,7 +89,7 @@ export class OrderBarriers {
   #isPassed({ source, ticket }: Barrier): boolean {
     const { nodes, peers } = this.#core
     // A graceful end of a thread may be known before its last messages are read, so it does not count as a loss.
-    const isLost = nodes.isDown(source) || (peers.hasLost(source) && !peers.hasEnded(source))
+    const isLost = nodes.isDown(source) || peers.hasCrashed(source)
     const read = this.#flushes.get(source)
     return isLost || (read !== undefined && hasReached(read, ticket))
   }

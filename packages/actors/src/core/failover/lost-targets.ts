@@ -40,7 +40,7 @@ function recheck(core: FailoverThread, asks: readonly Ask[]): void {
       failAsks(core, [open[at]!], routes.lostThreadOf(target))
   }
   locate(core, targets)
-  // A sweep checks only idle routes, and the answer may come after this check.
+  // An orphan has no origin to ask, and sweeps check its route only while that is idle.
   const unconfirmed = open.filter((_, at) => routeOf(targets[at]!)?.confirmOrphan() === true)
   if (unconfirmed.length > 0) core.later(RECHECK_DELAY_MS, () => recheck(core, unconfirmed))
 }

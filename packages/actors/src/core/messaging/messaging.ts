@@ -322,7 +322,7 @@ export abstract class Messaging implements RefReceiver {
     if (ask === undefined) return
     ask.retarget(this.routes.of(to))
     // The notice may come after that thread's loss, when the actor is about to run elsewhere, or already does.
-    const isLostOnTheWay = sentTo !== undefined && this.peers.hasLost(sentTo) && !this.peers.hasEnded(sentTo)
+    const isLostOnTheWay = sentTo !== undefined && this.peers.hasCrashed(sentTo)
     if (isLostOnTheWay || this.unreachable(ask.target) === 'lost') {
       ask.fail(this.failures.undelivered(ask.target, ask.method, 'lost', 'unknown'))
     }

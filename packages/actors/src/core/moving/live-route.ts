@@ -49,8 +49,8 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
     for (const frame of frames.concat(this.release(this.held.length))) this.hold(frame)
   }
   /**
-   * Also resends a fence that stays unanswered, at doubling intervals. The one that a loss resends at once may be
-   * forwarded to the lost thread too, by a thread that learns of the loss later.
+   * Also resends an unanswered fence, at doubling intervals. Resending it once after a loss is not enough: a thread
+   * that learns of the loss later may forward that copy to the lost thread too.
    */
   override sweep(): boolean {
     this.#sweepsUnanswered = this.fence !== 0 && this.fence === this.#sweptFence ? this.#sweepsUnanswered + 1 : 0

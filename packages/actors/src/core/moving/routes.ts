@@ -6,7 +6,7 @@
 // - A held or forwarded frame has the ROUTED layout in words 6 and 7 (core/frames/frame.ts).
 // - This thread's frames are sent as user frames, and forwarded frames as system frames, which are never refused. A
 //   fence is a user frame, so it stays behind both.
-import type { ActorLocation, Address } from '../actors/address.ts'
+import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import * as frame from '../frames/frame.ts'
 import { type HeldFrame, isMessage, routedCopy, wordsOf } from '../frames/frame.ts'
@@ -335,8 +335,9 @@ export class Routes extends MovedAddresses {
     const cell = this.core.directory.at(address)
     const { outbound, platform, peers } = this.core
     const ended = cell === undefined && route?.resident !== true
-    // The report does not say how the actor has ended. If its last known thread is lost, held asks may be retried.
-    const isLost = route !== undefined && !address.local && this.#isOnLostThread(route)
+    // The report does not say how the actor has ended. Held asks fail as lost if its last known thread has crashed, so
+    // that keyed calls are retried. The origin decides on losses itself, in takeover.ts.
+    const isLost = route !== undefined && !address.local && peers.hasCrashed(route.threadId)
     if (ended) this.ended(address, isLost ? 'lost' : 'stopped')
     const epoch = route?.epoch ?? cell?.extra?.epoch ?? 0
     const origin = peers.lastReplacement(address.home)
@@ -350,7 +351,8 @@ export class Routes extends MovedAddresses {
   ended(address: Address, reason: 'stopped' | 'lost' = 'stopped'): void {
     const route = routeOf(address)
     if (route !== undefined) {
-      if (reason === 'lost' && address.local && this.#isOnLostThread(route)) this.recordLoss(address, route)
+      if (reason === 'lost' && address.local && this.core.peers.hasCrashed(route.threadId))
+        this.recordLoss(address, route)
       this.core.groups.noteGone(route)
       for (const heldFrame of route.held) if (isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
       this.#drop(route)
@@ -359,10 +361,6 @@ export class Routes extends MovedAddresses {
     }
     // Answering the held frames can release others, which create a new route.
     if (this.of(address).route === undefined) this.removeCanonical(address)
-  }
-
-  #isOnLostThread({ threadId }: ActorLocation): boolean {
-    return this.core.peers.hasLost(threadId) && !this.core.peers.hasEnded(threadId)
   }
 
   /** Schedules a sweep for unused routes, unless one is scheduled. */

@@ -85,6 +85,10 @@ export class Peers {
   hasEnded(thread: number): boolean {
     return this.someLost && this.#all.get(thread)?.end === 'ended'
   }
+  /** True if the thread is gone without having ended gracefully, so its actors were lost with it. */
+  hasCrashed(thread: number): boolean {
+    return this.hasLost(thread) && !this.hasEnded(thread)
+  }
   /** The direct replacement of a thread, which may itself be gone; NOBODY if it has none; undefined while unknown. */
   replacementOf(thread: number): number | undefined {
     return this.#all.get(thread)?.replacement
