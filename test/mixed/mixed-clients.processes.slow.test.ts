@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
-import { checkOut, missing, PREVIOUS, programs, V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0 } from './releases.ts'
+import { checkOut, missing, PREVIOUS, programs, V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0 } from './releases.ts'
 import { node, root } from '../harness/run.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-clients-'))
@@ -14,6 +14,8 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 test.skipIf((await missing()) !== undefined).for([
   { old: 'gateway', commit: PREVIOUS },
   { old: 'client', commit: PREVIOUS },
+  { old: 'gateway', commit: V0_6_0 },
+  { old: 'client', commit: V0_6_0 },
   { old: 'gateway', commit: V0_5_0 },
   { old: 'client', commit: V0_5_0 },
   { old: 'gateway', commit: V0_4_0 },

@@ -20,6 +20,7 @@ const releases = {
   '0.4.0': '',
   '0.5.0': '',
   '0.6.0': '',
+  '0.7.0': '',
   this: programs,
 }
 beforeAll(async () => {
@@ -88,10 +89,10 @@ test('a roll from 0.6.0 and back fails no call to sharded keys, a lock server or
   cluster,
 }) => {
   const kinds = ['key', 'account', 'lock', 'sleeper'] as const
-  for (const name of NAMES) await cluster.start(name, releases['0.6.0'])
+  for (const name of NAMES) await cluster.start(name, releases['0.7.0'])
   for (const member of cluster.members) await member.do('begin', kinds)
   const found: Findings[] = []
-  for (const release of [releases.this, releases['0.6.0']]) {
+  for (const release of [releases.this, releases['0.7.0']]) {
     for (const name of NAMES) {
       found.push(await cluster.stop(name, 'leave'))
       const next = await cluster.start(name, release)
@@ -127,6 +128,7 @@ test.for([
   { from: 'this', to: '0.4.0', order: 'cba' },
   { from: 'this', to: '0.5.0', order: 'cba' },
   { from: 'this', to: '0.6.0', order: 'cba' },
+  { from: 'this', to: '0.7.0', order: 'cba' },
 ] as const)('replicated keys go on while nodes of $from leave, and start as $to', async (update, { cluster }) => {
   const { from, to, order } = update
   let writes = 0
