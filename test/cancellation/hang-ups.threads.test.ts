@@ -7,6 +7,7 @@ import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { createTestSystem } from '../harness/system.ts'
+import { ThreadGate } from '../harness/thread-gate.ts'
 import { type Moment, MOMENTS, worker } from './workers.ts'
 
 type Worker = Ref<typeof worker>
@@ -79,13 +80,16 @@ test.each([
   await expectCancelled(ref, CALLERS['fetch']!(await urlOf(ref), 'running'))
 })
 
-test('an ask that is aborted while its thread computes never starts', async () => {
+test('an ask that is aborted while its thread is blocked never starts', async () => {
   const ref = await system.spawn(worker, undefined, { on: thread(1) })
-  const computed = ref.ask.compute(500)
+  const gate = new ThreadGate()
+  const blocked = ref.ask.block(gate.word)
+  await gate.reached()
   await expect(ref.with({ signal: AbortSignal.timeout(20) }).ask.work('brief')).rejects.toMatchObject({
     code: 'aborted',
   })
-  await computed
+  gate.open()
+  await blocked
   await ref.ask.pause(0)
   expect(await ref.ask.log()).toEqual([])
 })

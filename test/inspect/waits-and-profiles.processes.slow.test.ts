@@ -9,6 +9,7 @@ import { lockServer } from '@troupe/lock'
 import { expect, test } from 'vitest'
 import { caller, crunch, desk, holder, leader, selector, sender } from '../fixtures/waiting-actors.ts'
 import { root, run } from '../harness/run.ts'
+import { ThreadGate } from '../harness/thread-gate.ts'
 
 const FIXTURE = join(root, 'test/fixtures/waiting-actors.ts')
 const SPINNING_LINE = `${FIXTURE}:${
@@ -87,12 +88,11 @@ test('a profile names a loop that was running before it began', async () => {
   await using system = await createSystem({ threads: 1, blockedAfter: 500, endBlockedAfter: Infinity })
   const inspector = await inspect(system)
   const blocked = new Promise(done => system.on('threadBlocked', ({ thread: id }) => id === 1 && done(id)))
-  const spun = (await system.spawn(desk)).with({ deadline: 60_000 }).ask.spin(6_000)
+  const gate = new ThreadGate()
+  const spun = (await system.spawn(desk)).with({ deadline: 60_000 }).ask.spin(0, gate.word)
   await blocked
-  expect((await inspector.view('profile', { seconds: 1 })).functions[0]).toMatchObject({
-    name: 'spin',
-    at: SPINNING_LINE,
-  })
+  const { functions } = await inspector.view('profile', { seconds: 1 }).finally(() => gate.open())
+  expect(functions[0]).toMatchObject({ name: 'spin', at: SPINNING_LINE })
   await spun
 })
 

@@ -9,7 +9,8 @@ import { asker, counter, gated } from './fixtures/actors.ts'
 import { giver } from './fixtures/late-replies.ts'
 import { diary, liver } from './fixtures/lives.ts'
 import { friend, routed } from './fixtures/routers.ts'
-import { placements, Stage, stage, thrown } from './fixtures/stage.ts'
+import { placements, stage, thrown } from './fixtures/stage.ts'
+import { gated as gatedStart } from './fixtures/starts.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -133,12 +134,10 @@ describe.each(placements)('$name', ({ threads }) => {
   })
 
   test('a spawn that close() overtakes is refused', async () => {
-    const own = new Stage(await createSystem({ threads }))
-    const ref = await own.system.spawn(counter, 0, far)
-    const long = 'x'.repeat(10_000)
-    for (let i = 0; i < 1_000; i++) ref.tell.fail(long) // more than a lane takes at once
-    const spawn = thrown(own.system.spawn(counter, 1, far))
-    await own.system.close()
+    const { system } = await stage({ threads })
+    const neverOpened = system.channel<null>()
+    const spawn = thrown(system.spawn(gatedStart, neverOpened.receiver, far))
+    await system.close({ deadline: 200 })
     expect(['system-closed', 'stopped']).toContain((await spawn).code)
   })
 })

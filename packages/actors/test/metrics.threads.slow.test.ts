@@ -10,6 +10,7 @@ import {
 } from '@opentelemetry/sdk-metrics'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { serve } from '@troupe/actors/http'
+import { ThreadGate } from '../../../test/harness/thread-gate.ts'
 import { behind, worker } from './fixtures/busy.ts'
 import { as, json, opened } from './http/open.ts'
 
@@ -61,15 +62,22 @@ test('a thread that does not answer is busy, and is back once it goes on', async
   }
   // its thread looks at turns once it has been asked for figures
   await expect.poll(async () => figures(await shown.text(), 'actor_count')[ofWorker], patient).toBe(1)
-  one.tell.hold(4_000)
+  const gate = new ThreadGate()
+  one.tell.hold(gate.word)
+  await gate.reached()
+  const blockedAt = performance.now()
   const isBlocked = async (): Promise<boolean> => {
     const { busy, delay } = await read()
     return busy === 1 && delay >= 1
   }
   await expect.poll(isBlocked, patient).toBe(true)
+  const blockedSeconds = (performance.now() - blockedAt) / 1_000
+  gate.open()
   await one.ask.note()
   await expect.poll(async () => (await read()).delay, patient).toBeLessThan(1)
-  await expect.poll(async () => figures(await shown.text(), 'turn_time_total')[ofWorker], patient).toBeGreaterThan(3.9)
+  await expect
+    .poll(async () => figures(await shown.text(), 'turn_time_total')[ofWorker], patient)
+    .toBeGreaterThan(blockedSeconds - 0.1)
 })
 
 test('the thread that takes a lost one’s place is seen', async () => {

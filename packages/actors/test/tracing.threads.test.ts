@@ -161,10 +161,13 @@ test('messages that wait keep their trace while their actor moves, and so does w
   const relay = await system.spawn(follower, mover, { on: thread(1) })
   const heard = (all: Seen[]): boolean => all.filter(({ kind }) => kind === 'consumer').length === 4
   const seen = await traced(async () => {
-    const held = mover.ask.hold(100)
+    const gate = system.channel<never>()
+    const held = mover.ask.hold(gate.receiver)
     mover.tell.tell({ text: 'from thread 0' }, 0)
     relay.tell.tell({ text: 'from beside it' }, 1)
     const moved = mover.move(thread(2))
+    await relay.ask.heard() // The reply shows that thread 1 has the request to move.
+    gate.close()
     await held
     mover.tell.tell({ text: 'behind' }, 0)
     await moved

@@ -1,6 +1,6 @@
 // Processes whose threads have sockets of their own: what goes by them keeps its order with what the hubs bring,
 // whatever ends.
-import { existsSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { node } from '@troupe/actors'
@@ -16,6 +16,8 @@ const start = async (): Promise<TestCluster> =>
   (cluster = await TestCluster.start('paths', ['b'], { askDeadline: 100_000 }))
 /** Whether a thread of another node may have connected to thread 1 of that one. */
 const isOpen = (here: TestCluster, to = 'b'): boolean => existsSync(`${here.address(to).slice('unix:'.length)}~1`)
+/** A file in the cluster's folder. `nuisance.block` keeps its thread until the test creates it. */
+const gateFile = (here: TestCluster): string => `${here.address('a').slice('unix:'.length)}.gate`
 
 test('messages keep their order, small and large, and none is lost or doubled', { timeout: 180_000 }, async () => {
   const here = await start()
@@ -55,10 +57,13 @@ test('what a process had sent before it was killed arrives, though nobody could 
   const talks = async (): Promise<boolean> => (await from.ask.talk(to, BURST)) > 0 && isOpen(here, 'a')
   await expect.poll(talks, { timeout: 60_000 }).toBe(true)
   const sent = await from.ask.talk(to, BURST)
-  busy.tell.compute(8_000)
+  const gate = gateFile(here)
+  busy.tell.block(gate)
   await sleep(500)
   from.tell.die(to, BURST)
   await here.get('b').ended
+  await expect.poll(() => here.a.nodes(), { timeout: 60_000 }).toHaveLength(1)
+  writeFileSync(gate, '')
   const heard = async (): Promise<unknown> => (await to.ask.report())[from.id]
   const all = { count: sent + BURST, last: sent + BURST - 1, disorder: 0 }
   await expect.poll(heard).toEqual(all)
@@ -73,9 +78,12 @@ test('what an asker does not wait for any more is not begun, though its thread c
     return isOpen(here)
   }
   await expect.poll(talks, { timeout: 60_000 }).toBe(true)
-  busy.tell.compute(700)
+  const gate = gateFile(here)
+  busy.tell.block(gate)
   await sleep(100)
   const late = to.with({ deadline: 200 }).ask.note('late', 0)
   await expect(late).rejects.toMatchObject({ code: 'expired' })
+  await sleep(400) // The other process only estimates how long the ask has waited.
+  writeFileSync(gate, '')
   expect(await to.ask.report()).not.toHaveProperty('late')
 })
