@@ -259,6 +259,7 @@ export class Feeds {
     if (event === 'again') {
       const from = Number(data) && (this.#connection!.retryAt ??= performance.now() + Math.random() * Number(data))
       for (const feed of feeds) feed.from = Math.min(feed.from, from)
+      if (of === undefined) this.#close() // the connection is ending
       return this.#schedule()
     }
     const [feed] = feeds

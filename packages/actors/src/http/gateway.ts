@@ -30,6 +30,7 @@ import { checkOptions, type GatewayOptions } from './gateway-options.ts'
 import { Guests, guests } from './guests.ts'
 import { type Incoming, NodeIncoming, nodeRequestIn, WebIncoming } from './incoming.ts'
 import { Limiter } from './access/limits.ts'
+import { MiddlewareChecks } from './access/middleware.ts'
 import { MountedServers } from './mounted-servers.ts'
 import { openapi } from './openapi/openapi.ts'
 import { preflightHeaders } from './access/origins.ts'
@@ -48,7 +49,8 @@ export interface Gateway<Doors> {
   readonly node: (request: IncomingMessage, response: ServerResponse) => void
   /**
    * The handler for feeds and calls over WebSockets: `server.on('upgrade', api.upgrade)`. It needs the package `ws`.
-   * Without it, feeds are event streams.
+   * Without it, feeds are event streams. A WebSocket opens only if the server's request handlers pass its request on to
+   * `node` or `fetch`, so a login middleware guards it too.
    */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
   /**
@@ -108,6 +110,7 @@ export class OpenGateway implements ObservedGateway {
   readonly #feedRoutes: FeedRoutes
   readonly #sockets: Sockets
   readonly #calls: Calls
+  readonly #middleware = new MiddlewareChecks()
   readonly #mounts = new MountedServers(() => this.#endStreams())
   /** The number of requests that have no response yet. */
   #running = 0
@@ -136,6 +139,7 @@ export class OpenGateway implements ObservedGateway {
       limiter: this.#limiter,
       feeds: this.#feeds,
       base,
+      hasDoor: name => this.#doors.has(name),
       offer: () => this.offer,
       answer: incoming => this.answer(incoming),
       problem: error => this.#problem(error),
@@ -177,6 +181,8 @@ export class OpenGateway implements ObservedGateway {
     const upgrades = (this.#upgrades ??= new SocketUpgrades({
       admission: this.#admission,
       sockets: this.#sockets,
+      middleware: this.#middleware,
+      isOwnServer: server => this.servers.has(server),
       maxMessageBytes: this.#limiter.limits.body,
       serves: path => [ALL_FEEDS, CLIENT_PATH, OPENAPI_PATH].includes(path) || this.#doors.has(path.split('/', 1)[0]!),
       isClosing: request => this.#isClosing(request),
@@ -222,6 +228,8 @@ export class OpenGateway implements ObservedGateway {
     return answer
   }
   async #respond(incoming: Incoming, isServerClosing: boolean, onRefusal = refusalAnswer): Promise<HttpAnswer> {
+    const ofCheck = this.#middleware.answer(incoming)
+    if (ofCheck !== undefined) return ofCheck
     const startedAt = this.#observers.size === 0 ? 0 : performance.now()
     let cors: Record<string, string> | undefined
     let answer: HttpAnswer

@@ -81,7 +81,7 @@ export class Admission {
   }
 
   /** Returns the path relative to the base, still percent-encoded, and the query. Throws Denied. */
-  pathOf({ target }: Incoming): [path: string, query: string | undefined] {
+  pathOf({ target }: Pick<Incoming, 'target'>): [path: string, query: string | undefined] {
     const queryStart = target.indexOf('?')
     const path = queryStart < 0 ? target : target.slice(0, queryStart)
     const base = this.#base

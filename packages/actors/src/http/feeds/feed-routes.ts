@@ -30,6 +30,7 @@ export interface FeedDeps {
   readonly feeds: GatewayFeeds
   /** The path at which the gateway is mounted. */
   readonly base: string
+  hasDoor(name: string): boolean
   /** Returns the hash of the OpenAPI document, by which clients notice that the API has changed. */
   offer(): string
   /** Admits and answers a call, as if it were a request of its own. Rejects only with IdentifyRefusal. */

@@ -93,6 +93,10 @@ export class GatewayFeeds {
   get #beatIntervalMs(): number {
     return Math.min(HEARTBEAT_INTERVAL_MS, this.#lifetimeMs / 10)
   }
+  /** Returns the lifetime of a new feed. It has jitter, so that feeds do not reconnect together. */
+  nextLifetimeMs(): number {
+    return this.#lifetimeMs * (1 - Math.random() / 10)
+  }
   /** Counts a streamed reply, and lets `close` and `dismiss` end it. Over a limit, ends it and throws Denied. */
   addReply(reply: ReplyStream, { who, limitKey }: AuthorizedRequest, isLocal: boolean): void {
     try {
@@ -155,8 +159,7 @@ export class GatewayFeeds {
     }
     try {
       const actor = this.#followedActorOf(ref)
-      // add jitter, so that feeds do not reconnect together; subtract one heartbeat, at which the expiry is noticed
-      const lifetimeMs = this.#lifetimeMs * (1 - Math.random() / 10) - this.#beatIntervalMs
+      const lifetimeMs = this.nextLifetimeMs() - this.#beatIntervalMs // the expiry is noticed at a heartbeat
       const open: OpenFeed = { door: request.name, who, until: performance.now() + lifetimeMs, send }
       this.#open.add(open)
       cleanups.push(actor.hold(send), () => this.#open.delete(open))

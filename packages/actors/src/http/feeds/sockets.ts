@@ -7,14 +7,16 @@
 // - The queue for a client that does not read has the same bound as that of an event stream.
 // - A call does not run once its reply cannot be sent. So after an orderly close, no unanswered call has run.
 // - A connection has the cookies of its upgrade. Once they stand for another caller, or none, the client must reconnect.
+// - Behind middleware, a connection lasts no longer than a feed, so that the middleware sees fresh cookies.
 import type { Writable } from 'node:stream'
 import type { RawData, WebSocket } from 'ws'
 import { ALL_ANSWERED } from '../../client/socket-calls.ts'
 import type { IdentifiedCaller } from '../access/admission.ts'
+import type { MessageCheck } from '../access/middleware.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
 import { numberedText, EventSink } from './event-sink.ts'
-import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
+import { Denied, notFound, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { ReplyStream } from '../calls/streamed-reply.ts'
 import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
 import { SocketRequest } from './socket-request.ts'
@@ -27,6 +29,18 @@ const CLOSE_POLICY_VIOLATION = 1008
 const PING_INTERVAL_MS = 20_000
 /** The maximum subscriptions and calls open on one WebSocket, including those that still await authentication. */
 const MAX_OPEN = 1_000
+/** A timer that is set for longer fires at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1
+
+/** The state of one WebSocket. */
+interface Connection {
+  /** The upgrade request. */
+  readonly incoming: Incoming
+  readonly sink: EventSink
+  readonly open: Map<number, SocketRequest>
+  /** Set if the server may have middleware. */
+  check: MessageCheck | undefined
+}
 
 export class Sockets {
   readonly #deps: FeedDeps
@@ -41,9 +55,11 @@ export class Sockets {
   }
 
   /** Serves one WebSocket on `stream`. `incoming` is the upgrade request, whose host and origin have been checked. */
-  serve(socket: WebSocket, stream: Writable, incoming: Incoming): void {
+  serve(socket: WebSocket, stream: Writable, incoming: Incoming, check?: MessageCheck): void {
     const sink = new EventSink('{}')
     const open = new Map<number, SocketRequest>()
+    const connection: Connection = { incoming, sink, open, check }
+    if (check !== undefined) this.#limitLifetime(connection)
     let isAlive = true
     const pings = setInterval(() => {
       if (!isAlive) socket.terminate()
@@ -63,7 +79,7 @@ export class Sockets {
     socket.on('message', data => {
       isAlive = true
       try {
-        this.#receive(incoming, sink, open, JSON.parse(textOf(data)))
+        this.#receive(connection, JSON.parse(textOf(data)))
       } catch (error) {
         socket.close(CLOSE_POLICY_VIOLATION, closeReason(error))
       }
@@ -72,7 +88,18 @@ export class Sockets {
     void pump(sink, socket)
   }
 
-  #receive(outer: Incoming, sink: EventSink, open: Map<number, SocketRequest>, json: unknown): void {
+  #limitLifetime(connection: Connection): void {
+    const expire = (): void => {
+      // a streamed reply keeps the connection open, and a 401 makes the client open another one for its feeds
+      connection.check = () => Promise.reject(new Denied(401, 'unauthorized', 'this connection has expired'))
+      askToReconnect(connection.sink)
+    }
+    const timer = setTimeout(expire, Math.min(this.#deps.feeds.nextLifetimeMs(), MAX_TIMER_MS)).unref()
+    connection.sink.onEnd(() => clearTimeout(timer))
+  }
+
+  #receive(connection: Connection, json: unknown): void {
+    const { incoming, sink, open, check } = connection
     if (sink.hasEnded) return
     const message = parseRequestMessage(json)
     const { of, credit } = message
@@ -86,9 +113,31 @@ export class Sockets {
     }
     sink.line ??= message.line
     const request = new SocketRequest(sink, open, of, credit)
-    if (message.args === undefined) void this.#follow(outer, message, request)
-    else if (sink.isEnding && credit !== undefined) request.send({ event: 'again' })
-    else void this.#call(outer, message, JSON.stringify(message.args), request)
+    const args = message.args && JSON.stringify(message.args)
+    const start = (outer: Incoming, checked: RequestMessageWire): void => {
+      if (args === undefined) void this.#follow(outer, checked, request)
+      else if (sink.isEnding && (credit !== undefined || sink.hasEnded)) request.send({ event: 'again' })
+      else void this.#call(outer, checked, args, request)
+    }
+    if (check === undefined) return start(incoming, message)
+    const { authorization, ...headers } = message.headers ?? {}
+    void this.#check(connection, message, authorization).then(
+      outer => start(outer, { ...message, headers }),
+      // a client that gives credit repeats the call by HTTP, and so gets the middleware's own response
+      error =>
+        request.send(
+          credit === undefined ? { event: 'problem', data: this.#deps.problemJson(error) } : { event: 'again' },
+        ),
+    )
+  }
+  /** Passes a message's token, and the path of a call, through the server's middleware. Rejects with Denied. */
+  async #check({ check }: Connection, { path, args }: RequestMessageWire, token?: string): Promise<Incoming> {
+    if (args === undefined) return await check!(token)
+    const { admission, base } = this.#deps
+    const [below] = admission.pathOf({ target: base + path })
+    // a message must not reach the application's other routes
+    if (!this.#deps.hasDoor(below.split('/', 1)[0]!)) throw notFound()
+    return await check!(token, `${base}/${below}`)
   }
 
   async #follow(outer: Incoming, message: RequestMessageWire, request: SocketRequest): Promise<void> {
@@ -103,9 +152,7 @@ export class Sockets {
     const [authorization, tag] = [inner.header('authorization'), inner.callerTag]
     const before = this.#callers.get(sink)
     this.#callers.set(sink, [authorization, tag])
-    if (before === undefined || before[0] !== authorization || before[1] === tag) return
-    sink.push('{"event":"again","data":0}')
-    sink.end()
+    if (before !== undefined && before[0] === authorization && before[1] !== tag) askToReconnect(sink)
   }
 
   async #call(outer: Incoming, message: RequestMessageWire, args: string, request: SocketRequest): Promise<void> {
@@ -129,6 +176,11 @@ export class Sockets {
       release()
     }
   }
+}
+
+function askToReconnect(sink: EventSink): void {
+  sink.push('{"event":"again","data":0}')
+  sink.end()
 }
 
 /** Writes the sink's messages to the WebSocket, as fast as the client reads them. Closes the socket at the end. */

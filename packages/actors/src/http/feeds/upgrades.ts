@@ -4,14 +4,17 @@
 // Invariants:
 // - Each socket that is not left to another listener gets an error listener first, and is closed in the end. Node.js
 //   removes its own listeners from the socket of an upgrade, so an error there would end the process.
+// - A WebSocket opens only if the server's own request listeners let its upgrade through (access/middleware.ts).
 // - An offer of another protocol, such as h2c, is ignored, and its request is answered over HTTP/1.1.
 import { type IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http'
 import { createRequire } from 'node:module'
 import type { Duplex } from 'node:stream'
 import type * as Library from 'ws'
 import type { Admission } from '../access/admission.ts'
+import type { MiddlewareChecks } from '../access/middleware.ts'
 import { ALL_FEEDS } from './feed-routes.ts'
 import { NodeIncoming } from '../incoming.ts'
+import type { Denied } from '../problem.ts'
 import type { Sockets } from './sockets.ts'
 import { hasOpenResponse } from '../../runtime/offload/private-apis.ts'
 
@@ -22,19 +25,27 @@ const LINGER_MS = 1_000
 export interface UpgradeDeps {
   readonly admission: Admission
   readonly sockets: Sockets
+  readonly middleware: MiddlewareChecks
   readonly maxMessageBytes: number
   /** Returns true if this gateway serves the path, which is relative to the base. */
   serves(path: string): boolean
   isClosing(request: IncomingMessage): boolean
+  /** Returns true for a server of `serve`, which has no middleware. */
+  isOwnServer(server: Server): boolean
 }
 
 export class SocketUpgrades {
   readonly #deps: UpgradeDeps
   readonly #server: Library.WebSocketServer | undefined
+  /** The cookies that middleware has set for an upgrade, as when it renews a session. */
+  readonly #cookies = new WeakMap<IncomingMessage, readonly string[]>()
 
   constructor(deps: UpgradeDeps) {
     this.#deps = deps
     this.#server = createSocketServer(deps.maxMessageBytes)
+    this.#server?.on('headers', (lines, request) => {
+      for (const cookie of this.#cookies.get(request) ?? []) lines.push(`Set-Cookie: ${cookie}`)
+    })
   }
   /** True if `ws` is installed, so that clients can open a WebSocket. */
   get isReady(): boolean {
@@ -60,7 +71,21 @@ export class SocketUpgrades {
     if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
     if (this.#server === undefined) return refuseUpgrade(socket, 501)
     socket.on('error', () => socket.destroy())
+    if (server !== undefined && server.listenerCount('request') > 0 && !this.#deps.isOwnServer(server))
+      return this.#acceptIfPassed(server, request, socket, head)
     this.#server.handleUpgrade(request, socket, head, link => sockets.serve(link, socket, incoming))
+  }
+  #acceptIfPassed(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    const { middleware, sockets } = this.#deps
+    middleware.pass(server, request).then(
+      ({ incoming, cookies }) => {
+        if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
+        const check = middleware.forMessages(server, request, incoming)
+        this.#cookies.set(request, cookies)
+        this.#server!.handleUpgrade(request, socket, head, link => sockets.serve(link, socket, incoming, check))
+      },
+      ({ status }: Denied) => refuseUpgrade(socket, status),
+    )
   }
 
   /** Returns the path relative to the base, or undefined if the request is outside the base. */

@@ -1,0 +1,133 @@
+// Applies an application's middleware, such as its login, to WebSockets. Node.js gives an upgrade only to the server's
+// `upgrade` listeners. So the gateway passes a copy of the request to the `request` listeners, and sees whether it arrives.
+//
+// Invariants:
+// - A check passes only if its copy has reached this gateway, and the application has left the response a success.
+// - A copy never runs a call or starts a feed.
+// - `identify` sees the headers as the middleware has left them, and no token that the middleware has not seen.
+import { randomUUID } from 'node:crypto'
+import { type IncomingHttpHeaders, IncomingMessage, type Server, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
+import type { HttpAnswer } from '../answer.ts'
+import type { Incoming } from '../incoming.ts'
+import { Denied } from '../problem.ts'
+
+/** The header that marks a copy, with a random id. Unlike an object's identity, it survives every framework. */
+const CHECK_HEADER = 'troupe-check'
+const CHECK_TIMEOUT_MS = 10_000
+/** The maximum number of paths and tokens for which one WebSocket remembers that they have passed. */
+const MAX_PASSED = 1_000
+
+/** A request that the middleware has let through. */
+export interface Passed {
+  readonly incoming: Incoming
+  /** The values of `set-cookie` that the middleware has added to the response. */
+  readonly cookies: readonly string[]
+}
+/**
+ * Checks a message of a WebSocket: a feed, or a call of the URL path `callTarget`. Resolves with the request whose
+ * headers the message inherits. Rejects with Denied.
+ */
+export type MessageCheck = (authorization: string | undefined, callTarget?: string) => Promise<Incoming>
+
+export class MiddlewareChecks {
+  /** The running checks by id, each with its copy once that has arrived. */
+  readonly #running = new Map<string, Incoming | undefined>()
+
+  /** Answers the copy of a check. Returns undefined for any other request. */
+  answer(incoming: Incoming): HttpAnswer | undefined {
+    const id = incoming.isMessage === true ? undefined : incoming.header(CHECK_HEADER)
+    if (id === undefined) return undefined
+    if (this.#running.has(id)) this.#running.set(id, incoming)
+    return { status: 204, headers: { 'cache-control': 'no-store' } }
+  }
+
+  /** Passes a copy of `upgrade` to the server's request listeners, as a POST if `callTarget` is given. Rejects with Denied. */
+  async pass(
+    server: Server,
+    upgrade: IncomingMessage,
+    more?: IncomingHttpHeaders,
+    callTarget?: string,
+  ): Promise<Passed> {
+    const id = randomUUID()
+    const request = copyOf(upgrade, { ...upgrade.headers, ...more, [CHECK_HEADER]: id }, callTarget)
+    this.#running.set(id, undefined)
+    const response = await dispatch(server, request).catch(() => undefined)
+    const incoming = this.#running.get(id)
+    this.#running.delete(id)
+    if (response === undefined || incoming === undefined || response.statusCode >= 300)
+      throw refusalOf(response?.statusCode ?? 503)
+    return { incoming, cookies: [response.getHeader('set-cookie') ?? []].flat().map(String) }
+  }
+
+  /** Returns the check for the messages of a WebSocket whose `upgrade` has passed as `opened`. */
+  forMessages(server: Server, upgrade: IncomingMessage, opened: Incoming): MessageCheck {
+    const passed = new Map<string, Incoming>()
+    const check: MessageCheck = async (authorization, callTarget) => {
+      if (authorization === undefined && callTarget === undefined) return opened
+      const key = JSON.stringify([authorization, callTarget])
+      if (passed.has(key)) return passed.get(key)!
+      const { incoming } = await this.pass(
+        server,
+        upgrade,
+        authorization === undefined ? {} : { authorization },
+        callTarget,
+      )
+      if (passed.size >= MAX_PASSED) passed.clear()
+      passed.set(key, incoming)
+      return incoming
+    }
+    // one check at a time, so that messages keep their order
+    let previous: Promise<unknown> = Promise.resolve()
+    return (...message) => {
+      const result = previous.then(() => check(...message))
+      previous = result.catch(() => {})
+      return result
+    }
+  }
+}
+
+/** Builds a request without a body, on the real socket, from which middleware may read an address or a certificate. */
+function copyOf(upgrade: IncomingMessage, given: IncomingHttpHeaders, callTarget: string | undefined): IncomingMessage {
+  const headers = { ...given, ...(callTarget !== undefined && { 'content-type': 'application/json' }) }
+  const request = Object.assign(new IncomingMessage(upgrade.socket), {
+    method: callTarget === undefined ? 'GET' : 'POST',
+    url: callTarget ?? upgrade.url,
+    httpVersion: '1.1',
+    httpVersionMajor: 1,
+    httpVersionMinor: 1,
+    headers,
+    rawHeaders: Object.entries(headers).flatMap(([name, value]) => [name, String(value)]),
+    complete: true,
+  })
+  request.push(null)
+  return request
+}
+
+/** Resolves with the response of the server's listeners, whose bytes are discarded. Rejects if they give none. */
+async function dispatch(server: Server, request: IncomingMessage): Promise<ServerResponse> {
+  const response = new ServerResponse(request)
+  const output = new PassThrough().resume().on('error', () => {})
+  const timer = setTimeout(() => output.destroy(), CHECK_TIMEOUT_MS).unref()
+  response.assignSocket(Object.assign(output, { setTimeout() {} }) as unknown as Socket)
+  response.setHeader('cache-control', 'no-store') // after a `setHeader`, `getHeader` also shows those of `writeHead`
+  try {
+    return await new Promise((resolve, reject) => {
+      response.once('finish', () => resolve(response)).once('close', reject)
+      server.emit('request', request, response)
+    })
+  } finally {
+    clearTimeout(timer)
+    request.resume()
+    output.destroy()
+  }
+}
+
+function refusalOf(status: number): Denied {
+  const detail = `the server has answered this request with ${status}`
+  if (status === 429) return new Denied(status, 'too-many-requests', detail, { retryAfter: 1 })
+  if (status >= 500) return new Denied(503, 'service-unavailable', detail, { retryAfter: 1 })
+  // a login page, or a redirect to one, is a refusal too
+  return status <= 401 ? new Denied(401, 'unauthorized', detail) : new Denied(status, 'forbidden', detail)
+}
