@@ -31,3 +31,9 @@ test('a start, and large inits, asks, replies, channel values and moves detach n
   }`
   expect(detaches(code)).toBe(false)
 })
+
+test('asks and replies of mixed sizes up to 30 MiB detach no buffer', () => {
+  const code = `const ref = await system.spawn(keeper, undefined, { on })
+    for (const mib of [5, 20, 9, 30, 2, 14]) await ref.ask.echo(new Uint8Array(mib * 2 ** 20))`
+  expect(detaches(code)).toBe(false)
+})

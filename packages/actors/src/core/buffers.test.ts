@@ -35,3 +35,33 @@ test('a late release does not free a buffer that holds the next value', () => {
   release(first)
   expect([next, allocate(SIZE)].map(({ buffer }) => buffer === first.buffer)).toEqual([true, false])
 })
+
+const MIB = 2 ** 20
+
+test('large values of mixed sizes share one buffer, which a queue may claim', () => {
+  const buffers = [30, 5, 17, 1.5, 29].map(mib => {
+    const bytes = temporary(allocate(mib * MIB))
+    expect(claim(bytes, bytes.length)).toBe(true)
+    free(bytes)
+    return bytes.buffer
+  })
+  expect([new Set(buffers).size, buffers[0]!.detached]).toEqual([1, false])
+})
+
+test('of many waiting values, only two have more room than a queue counts, and none shares its buffer', () => {
+  const waiting = Array.from({ length: 6 }, () => allocate(1.25 * MIB))
+  expect(waiting.filter(({ buffer }) => buffer.byteLength > 1.25 * MIB)).toHaveLength(2)
+  expect(new Set(waiting.map(({ buffer }) => buffer)).size).toBe(6)
+  waiting.forEach(free)
+})
+
+test('of the large spares that fit no later value, at most 32 MiB wait for the garbage collector', () => {
+  const source = new Uint8Array(16 * MIB)
+  const copies = [10, 10, 11, 12, 13, 14, 15, 16].map(mib => {
+    const { buffer } = sliceBytes(source, 0, mib * MIB)
+    free({ buffer })
+    return buffer
+  })
+  expect(copies[1] === copies[0]).toBe(true)
+  expect(copies.map(({ byteLength }) => byteLength / MIB)).toEqual([10, 10, 11, 0, 0, 0, 0, 16])
+})
