@@ -158,7 +158,11 @@ describe('createSystem', () => {
     [{ threads: 0, askDeadline: NaN }, 'createSystem: askDeadline is NaN; it must be a number above 0'],
     [
       { thread: 2 },
-      "createSystem: there is no 'thread'; there are threads, askDeadline, turnLimit, mailbox, snapshot, vault, shedding, balance, tracing, node, dataDir, store, resourceLimits, offload, allowExitOnIdle, endWhileInspected, correctClock, replaceThreads, blockedAfter, endBlockedAfter",
+      "createSystem: there is no 'thread'; there are threads, askDeadline, turnLimit, mailbox, snapshot, vault, shedding, balance, tracing, node, dataDir, store, resourceLimits, offload, allowExitOnIdle, exitListeners, endWhileInspected, correctClock, replaceThreads, blockedAfter, endBlockedAfter",
+    ],
+    [
+      { threads: 0, exitListeners: false },
+      'createSystem: exitListeners is false; it must be one of at-process-exit, at-thread-end, never',
     ],
     [{ threads: 0, mailbox: { size: 1 } }, "createSystem: mailbox: there is no 'size'; there are capacity, bytes"],
     [{ threads: 0, mailbox: { capacity: -1 } }, 'createSystem: capacity is -1; it must be a number above 0'],

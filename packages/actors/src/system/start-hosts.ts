@@ -24,7 +24,7 @@ export function startHosts(main: MainThread, { HostThreads, url, workers }: Host
   const quarantine = new Quarantine()
   return new HostThreads({
     memory: new SharedMemory(parts.memory!),
-    task: { parts, limits, coreFrom: tracing?.module },
+    task: { parts, limits, coreFrom: tracing?.module, exitListeners: settings.exitListeners },
     quarantined: () => quarantine.all,
     pool: {
       url,

@@ -33,11 +33,12 @@ export async function host({
   wakePort,
   store,
   output,
+  exitListeners,
 }: HostTask): Promise<void> {
   if (output !== undefined) redirectOutput(output)
   adoptTrust()
   leaveStartFolder()
-  const exit = new ThreadExit()
+  const exit = new ThreadExit(exitListeners)
   const makeCore = await coreMaker(coreFrom)
   const emit = (event: string, data: unknown): void =>
     core.calls.send(0, 'emit', port.record(event, data) ? [RECORDED_EVENT, [event, data]] : [event, data])
@@ -64,6 +65,7 @@ export async function host({
     await core.flushSpans()
     port.close()
     platform.close()
+    core.keepSpare() // The reused turn refers to the last actor, whose state a parked thread would keep.
     await exit.end(() => parentPort!.postMessage({ kind: 'troupe:finished' }))
   })
 }

@@ -22,6 +22,7 @@ import { declaredRefusals } from '../../core/values/declared-refusals.ts'
 import type { Codec } from '../codec/codec.ts'
 import type { Clock } from '../lanes/clock.ts'
 import { hostMark } from '../modules/host-mark.ts'
+import type { ExitListeners } from './process-exit.ts'
 import { MAX_LOAD_MS } from '../modules/loads.ts'
 import type { ThreadOutput } from './thread-output.ts'
 import { CALLED, phaseIn, POSTED, TAKEN, threadIn, WITHDRAWN } from './job-ring.ts'
@@ -49,6 +50,7 @@ export interface OffloadPoolOptions {
   readonly idle?: number
   readonly minThreads?: number
   readonly resourceLimits?: object | undefined
+  readonly exitListeners?: ExitListeners | undefined
 }
 
 const IDLE_TIMEOUT_MS = 10_000
@@ -230,6 +232,7 @@ export class OffloadPool {
       names: names.memory,
       clockOrigin: this.#options.clock.origin,
       output: this.#options.output?.access(),
+      exitListeners: this.#options.exitListeners,
     }
     const thread = new PoolThread(this.#workerOptions, this.#events, shared, this.#options.codec)
     this.#threads.set(thread.number, thread)

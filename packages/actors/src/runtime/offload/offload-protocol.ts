@@ -3,6 +3,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Job, JobOutcome, PackedBytes } from '../../core/offload/job.ts'
 import type { ClockOrigin } from '../lanes/clock.ts'
+import type { ExitListeners } from './process-exit.ts'
 import type { OutputAccess } from './thread-output.ts'
 import type { SharedList } from './shared-clones.ts'
 
@@ -16,6 +17,7 @@ export interface OffloadTask {
   readonly names: SharedArrayBuffer
   readonly clockOrigin: ClockOrigin
   readonly output: OutputAccess | undefined
+  readonly exitListeners?: ExitListeners | undefined
   /** The thread's own words. */
   readonly words: Int32Array
 }

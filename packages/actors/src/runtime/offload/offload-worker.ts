@@ -73,7 +73,7 @@ export function serve(task: OffloadTask): void {
     if (request !== 'wake' && request.kind === 'close') void closeResources(runner, exit, request.withinMs)
     else runner.receive(request)
   })
-  const exit = new ThreadExit()
+  const exit = new ThreadExit(task.exitListeners)
   process.on('unhandledRejection', reason => runner.post({ kind: 'rejection', packed: packedError(reason, codec) }))
   process.on('uncaughtException', error => handleException(runner, error))
   saveCompileCacheSoon()

@@ -12,6 +12,7 @@ import type { Clock } from '../lanes/clock.ts'
 import type { OffloadPool } from './offload-pool.ts'
 import { assertNotBundled } from './own-files.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
+import type { ExitListeners } from './process-exit.ts'
 import type { ThreadOutput } from './thread-output.ts'
 import { postWithStreams, restoreStreams } from './transferred-streams.ts'
 
@@ -23,6 +24,7 @@ export interface OffloadSettings {
   readonly minThreads: number
   readonly maxThreads: number | undefined
   readonly resourceLimits: object | undefined
+  readonly exitListeners?: ExitListeners | undefined
 }
 
 /** A job that was submitted while the pool's module was loading. */

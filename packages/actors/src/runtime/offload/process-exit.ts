@@ -2,9 +2,15 @@
 //
 // No event loop turns during `exit`, so each worker shares one word with this thread, which holds one of the states below.
 //
-// Invariant: the process has this module's listener only while a worker runs or is parked.
+// Invariants:
+// - The process has this module's listener only while a worker runs or is parked.
+// - Workers call their listeners before this thread calls its own. Each has its own copy of a module, and if all copies save
+//   their data to one file, this thread's must be the last.
 import { availableParallelism } from 'node:os'
 import type { Worker } from 'node:worker_threads'
+
+/** When worker threads call their `exit` listeners. */
+export type ExitListeners = 'at-process-exit' | 'at-thread-end' | 'never'
 
 export const NO_LISTENERS = 0
 export const HAS_LISTENERS = 1
@@ -28,21 +34,27 @@ let hasWarned = false
 export const createExitWords = (): Int32Array => new Int32Array(new SharedArrayBuffer(8))
 
 export function notifyAtExit(worker: Worker, words: Int32Array): void {
-  if (workers.set(worker, words).size === 1) process.on('exit', callListeners)
+  workers.set(worker, words)
+  listenFirst()
   worker.once('exit', () => {
     workers.delete(worker)
     if (workers.size === 0) process.off('exit', callListeners)
   })
 }
 
+function listenFirst(): void {
+  process.off('exit', callListeners).prependListener('exit', callListeners)
+}
+
 /** Counts a parked thread, and terminates the oldest if there are too many. */
 export function keepParked(terminate: () => unknown): void {
+  listenFirst()
   if (parked.push(terminate) <= MAX_PARKED_THREADS) return
   parked.shift()!()
   if (hasWarned) return
   hasWarned = true
   process.emitWarning(
-    `more than ${MAX_PARKED_THREADS} ended threads have 'exit' listeners, so those of the oldest will not run. Clean up in a resource's close instead, or reuse one system`,
+    `more than ${MAX_PARKED_THREADS} ended threads have 'exit' listeners, so those of the oldest will not run. Reuse one system, or set the option exitListeners of createSystem`,
     'TroupeWarning',
   )
 }
@@ -55,8 +67,9 @@ function callListeners(code: number): void {
     Atomics.notify(words, 0)
   }
   waitWhile(listening, EXITING, BUSY_TIMEOUT_MS)
+  const busy = listening.filter(words => Atomics.compareExchange(words, 0, EXITING, NO_LISTENERS) === EXITING)
   waitWhile(listening, CALLING, LISTENERS_TIMEOUT_MS)
-  if (listening.some(words => Atomics.load(words, 0) !== NO_LISTENERS))
+  if (busy.length > 0 || listening.some(words => Atomics.load(words, 0) !== NO_LISTENERS))
     console.error("Troupe: the process exits before a busy worker thread has finished its 'exit' listeners")
 }
 

@@ -1,17 +1,17 @@
 // The end of a worker thread, and its `exit` listeners. process-exit.ts is the first thread's side.
 //
 // Invariants:
-// - A thread calls its `exit` listeners only if the process is certain to exit. A module adds them for the end of the
-//   process, and they may remove what other threads still use.
+// - By default, a thread calls its `exit` listeners only if the process is certain to exit. A module adds them for the end
+//   of the process, and they may remove what other threads still use.
 // - A thread that ends in order with such listeners is parked. It runs no other code again, as if it had been terminated.
-import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
-import { MessagePort, workerData } from 'node:worker_threads'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { workerData } from 'node:worker_threads'
+import { collectGarbage } from '../lanes/collect-garbage.ts'
 import { isExitAnnounced } from '../modules/host-mark.ts'
-import { activeHandles } from './private-apis.ts'
-import { CALLING, EXITING, HAS_LISTENERS, NO_LISTENERS, PARKED } from './process-exit.ts'
+import { CALLING, EXITING, type ExitListeners, HAS_LISTENERS, NO_LISTENERS, PARKED } from './process-exit.ts'
+import { ThreadHandles } from './thread-handles.ts'
 import { attempt, flushLoggers, hasTransports, watchLoggers } from './thread-loggers.ts'
 import { flushOutput, printDirectly } from './thread-output.ts'
-import { openPorts } from './transferred-streams.ts'
 
 /** How long a thread waits for writes that are under way. A module that always writes must not delay its end. */
 const WRITES_TIMEOUT_MS = 500
@@ -22,14 +22,16 @@ const NODE_LISTENER = /^(flushSync|handleProcessExit)$/
 export class ThreadExit {
   readonly #words = (workerData as { exitWords: Int32Array }).exitWords
   readonly #nodeListeners = new Set(process.listeners('exit').filter(({ name }) => NODE_LISTENER.test(name)))
-  readonly #ownPorts = new Set(activeHandles())
+  readonly #handles = new ThreadHandles()
+  readonly #when: ExitListeners
   #awaitsExit = false
 
   /** Create it when the thread listens on the port by which it reports its end, and before it loads the user's modules. */
-  constructor() {
+  constructor(when: ExitListeners = 'at-process-exit') {
+    this.#when = when
     watchLoggers()
     this.#publish()
-    process.on('newListener', event => event === 'exit' && this.#publish(true))
+    process.on('newListener', event => event === 'exit' && this.#publish(when !== 'never'))
     process.on('removeListener', event => event === 'exit' && this.#publish())
     // Node.js itself emits `exit` on a worker that an exception ends.
     process.on('uncaughtExceptionMonitor', () => {
@@ -42,11 +44,14 @@ export class ThreadExit {
   /** Calls `report` when the thread may be terminated, and then parks it if it has listeners. Never rejects. */
   async end(report: () => void): Promise<void> {
     await waitWhile(() => process.getActiveResourcesInfo?.().some(kind => WRITE_REQUEST.test(kind)) === true)
-    flushLoggers(() => isExitAnnounced() && this.#callListeners(0))
+    flushLoggers(() => (this.#when === 'at-thread-end' || isExitAnnounced()) && this.#callListeners(0))
     // Pino removes its own listener when its transports have closed.
     await waitWhile(hasTransports)
     await flushOutput()
-    if (this.#listeners().length > 0) await this.#closeConnections()
+    if (this.#listeners().length > 0) {
+      await this.#handles.close()
+      collectGarbage({ type: 'major', flavor: 'last-resort' }) // A parked thread never collects its actors' states by itself.
+    }
     const state = Atomics.compareExchange(this.#words, 0, HAS_LISTENERS, PARKED)
     report()
     if (state === NO_LISTENERS) return
@@ -55,6 +60,7 @@ export class ThreadExit {
   }
 
   #listeners(): ((code: number) => void)[] {
+    if (this.#when === 'never') return []
     return process.listeners('exit').filter(listener => !this.#nodeListeners.has(listener))
   }
   #publish(hasListeners: boolean = this.#listeners().length > 0): void {
@@ -67,7 +73,9 @@ export class ThreadExit {
 
   #onProcessExit(): void {
     const words = this.#words
-    Atomics.compareExchange(words, 0, EXITING, CALLING)
+    // The first thread has stopped waiting, and these listeners could now overwrite what its own have saved.
+    if (Atomics.compareExchange(words, 0, EXITING, CALLING) !== EXITING)
+      return void Atomics.wait(words, 0, NO_LISTENERS)
     printDirectly()
     flushLoggers(() => this.#callListeners(words[1]!))
     this.#reportCalled()
@@ -83,20 +91,6 @@ export class ThreadExit {
   #reportCalled(): void {
     Atomics.store(this.#words, 0, NO_LISTENERS)
     Atomics.notify(this.#words, 0)
-  }
-
-  /** Closes ports, servers and sockets, as a termination would. Their other ends would wait for a parked thread for ever. */
-  async #closeConnections(): Promise<void> {
-    const { Server, Socket } = process.getBuiltinModule('node:net')
-    for (const port of [...openPorts, ...activeHandles()])
-      if (port instanceof MessagePort && !this.#ownPorts.has(port)) port.close()
-    // Ports close between two immediates. Sockets close at once, so that no client gets a turn in which to reconnect.
-    await setImmediate()
-    await setImmediate()
-    for (const handle of activeHandles()) {
-      if (handle instanceof Server) handle.close()
-      else if (handle instanceof Socket) handle.on('error', () => {}).destroy()
-    }
   }
 }
 

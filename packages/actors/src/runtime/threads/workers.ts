@@ -14,6 +14,7 @@ import type { StoreAccess } from '../store/port-connection.ts'
 import type { SharedSystem } from './shared-system.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
+import type { ExitListeners } from '../offload/process-exit.ts'
 import type { OutputAccess, ThreadOutput } from '../offload/thread-output.ts'
 
 export interface ResourceLimits {
@@ -49,6 +50,7 @@ export interface HostTask {
   readonly upgrades: readonly Upgrade[]
   readonly parts: SharedSystem
   readonly limits: SystemLimits
+  readonly exitListeners?: ExitListeners | undefined
   /** The module that creates the thread's core (its actor runtime). Undefined selects the default. */
   readonly coreFrom?: string | undefined
   /** The port through which this thread and the main thread wake each other. The pool sets it. */

@@ -51,11 +51,11 @@ import { World, type WorldOptions } from './world.ts'
 
 /**
  * The options of `simulate`. It also takes those of `createSystem`, except `resourceLimits`, `endWhileInspected`,
- * `allowExitOnIdle`, `node`, `dataDir` and `store`.
+ * `allowExitOnIdle`, `exitListeners`, `node`, `dataDir` and `store`.
  */
 export interface SimulationOptions extends Omit<
   SystemOptions,
-  'resourceLimits' | 'endWhileInspected' | 'allowExitOnIdle' | 'node' | 'dataDir' | 'store'
+  'resourceLimits' | 'endWhileInspected' | 'allowExitOnIdle' | 'exitListeners' | 'node' | 'dataDir' | 'store'
 > {
   /**
    * The longest virtual time that a message to another thread, or a pause of a thread, takes, in ms. Most take far
