@@ -265,3 +265,25 @@ describe('values({ prefetch }) between threads', () => {
     onCores(async cores => expect(() => iterate(cores.channel(0), prefetch as number)).toThrow(/prefetch.*0 to 4096/)),
   )
 })
+
+export const intake = goroutine(import.meta, 'intake', async (ctx, jobs: Sender<number>) => {
+  for (let job = 0; job < 300; await ctx.sleep(2)) if (jobs.trySend(job)) job++
+  jobs.close()
+})
+export const inBatches = goroutine(import.meta, 'inBatches', async (ctx, jobs: Receiver<number>) => {
+  for (let isOpen = true; isOpen;) {
+    isOpen = false
+    for await (const job of jobs.values({ prefetch: 512 })) {
+      received.push(job)
+      await ctx.sleep(20)
+      if ((isOpen = job % 5 === 4)) break
+    }
+  }
+})
+test('values that a loop gives back displace none that trySend has accepted on another thread', () =>
+  forSeeds(async cluster => {
+    const a = cluster.system('a')
+    const jobs = a.channel<number>({ capacity: 4 })
+    await a.goAll([intake(jobs), inBatches(jobs)], { on: [thread(1), node('b')] })
+    expect(sorted(received)).toEqual(upTo(300))
+  }))
