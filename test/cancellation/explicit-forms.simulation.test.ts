@@ -15,7 +15,7 @@ import {
 import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { type LockServer, lockServer, mutex } from '@troupe/lock'
 import { describe, expect, test, vi } from 'vitest'
-import { isErrorOfIdleWait } from '../../packages/actors/test/fixtures/legacy-rules.ts'
+import { ImplicitEnd } from '../../packages/actors/test/fixtures/legacy-rules.ts'
 import { call, codeOf, owner, scripted } from './owner.ts'
 import { note, notes, pause, reports, staged } from './stage.ts'
 
@@ -28,7 +28,7 @@ vi.mock('../../packages/actors/src/core/turns/legacy/rules.ts', async original =
 
 test('ctx.signal of a goroutine without a kind reaches the replaced folder', () =>
   staged(async sim => {
-    expect(isErrorOfIdleWait).toThrow('a guess was made')
+    expect(ImplicitEnd).toThrow('a guess was made')
     await expect(sim.go(call(ctx => pause(1, ctx.signal))).done).rejects.toThrow('a guess was made')
   }))
 

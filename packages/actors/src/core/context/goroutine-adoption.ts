@@ -177,8 +177,7 @@ export async function makesWay(core: ContextThread, goroutine: Address): Promise
  */
 export function markUnfinished(cell: Cell | undefined, channel = ''): void {
   const runner = cell?.extra?.run as GoroutineRunner | undefined
-  if (cell === undefined || runner === undefined || runner.isUnfinished) return
+  if (cell === undefined || runner === undefined) return
   if (channel !== '' && !describeArguments(cell.core, runner.args).inputs.map(channelIdOf).includes(channel)) return
-  runner.isUnfinished = true
-  if (runner.owner && cell.parent) threadOf(cell).calls.markUnfinished(cell.parent, '')
+  runner.apply({ type: 'dismiss' })
 }

@@ -1,4 +1,5 @@
-// Runs a goroutine: an actor whose body is a single turn that lasts its whole lifetime.
+// Runs a goroutine: an actor whose body is a single turn that lasts its whole lifetime. goroutine-end.ts decides
+// what a request to end, a stop and a return mean for its work.
 //
 // Invariants:
 // - `ended` settles once, after the actor and its children have stopped, with the body's result or error.
@@ -41,8 +42,16 @@ import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
 import { INCARNATION_ENDED } from '../turns/cancellation/waits.ts'
 import { birthOf } from '../frames/channel-frame.ts'
-import { isErrorOfIdleWait, TrackedAbort } from '../turns/legacy/rules.ts'
-import { makesWay, markUnfinished } from './goroutine-adoption.ts'
+import { ImplicitEnd } from '../turns/legacy/rules.ts'
+import { makesWay } from './goroutine-adoption.ts'
+import {
+  type EndEffect,
+  type EndEvent,
+  type Exit,
+  hasEndedByItself,
+  INITIAL_END_STATE,
+  stepEnd,
+} from './goroutine-end.ts'
 import type { SupervisedEntry } from './goroutine-supervisor.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { takeOutput } from './producer.ts'
@@ -112,13 +121,9 @@ export class GoroutineRunner {
   awaitLateChild: ((child: Address) => void) | undefined = undefined
   successor: { readonly thread: number; readonly supersede: () => void } | undefined = undefined
   supervised: SupervisedEntry | undefined = undefined
-  /** True if the goroutine, or one below it, ends to make way for a successor. */
-  isUnfinished = false
   isExplicit: boolean
   awaitsDescendants = false
   needsOvertime = false
-  /** True for a goroutine of `produce`. It has no successor, so it ignores a request to end. */
-  isProducer = false
   /** Those of its body's turn, which forgets them when it ends. */
   shields: Shields | undefined = undefined
   /** Set when the body begins. */
@@ -129,20 +134,19 @@ export class GoroutineRunner {
   readonly #shieldsAbove: Shields | undefined
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
-  /** Those that were asked to end, with whether each has made way. Until `judgeTasks`, the work counts as unfinished. */
+  /** Those that were asked to end, with whether each has made way. */
   #askedTasks: Map<Task, Promise<boolean>> | undefined = undefined
   #outcome: GoroutineOutcome | undefined = undefined
-  /** True if the body's return has completed its work, whether or not it was stopped or cut. */
-  #isComplete = false
-  /** Set if Troupe stops the goroutine, because its thread or its code is replaced. */
+  #state = INITIAL_END_STATE
+  /** The cause of a cut. */
   #cut: TroupeError | undefined = undefined
   /** True if a handler has started the goroutine. What a hook starts, it may start again on the same channels. */
   readonly #servesMessage: boolean
-  /** Set by `askToEnd`. It aborts only the body's own signal: its runs and its waits for locks go on. */
+  /** The reason of a request to end. It aborts only the body's own signal: its runs and its waits for locks go on. */
   #endRequest: TroupeError | undefined = undefined
-  /** True if the request to end applies to all goroutines below this one, also to those that start later. */
-  #reachesAll = false
-  #bodyAbort: AbortController | TrackedAbort | undefined = undefined
+  /** Makes the guesses for a goroutine that is not explicit. */
+  #implicitEnd: ImplicitEnd | undefined = undefined
+  #bodyAbort: (Pick<AbortController, 'signal'> & { abort(reason: Error): void }) | undefined = undefined
   #cancelRequestLimit: (() => void) | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
@@ -170,24 +174,39 @@ export class GoroutineRunner {
     return this.#args ?? (Array.isArray(this.cell.init) ? this.cell.init.slice(0, -1) : [])
   }
   get hasBegun(): boolean {
-    return this.#senders !== undefined
+    return this.#state.hasBegun
   }
   get hasEndedByItself(): boolean {
-    const isUndisturbed = (this.stopped ?? this.#cut ?? this.#askedTasks) === undefined && !this.isUnfinished
-    return this.#isComplete || (this.hasBegun && isUndisturbed)
+    return hasEndedByItself(this.#state)
+  }
+  get #guesses(): ImplicitEnd | undefined {
+    return this.isExplicit ? undefined : (this.#implicitEnd ??= new ImplicitEnd(this.cell))
+  }
+  /** Applies an event of goroutine-end.ts, and returns its effects once they are carried out. */
+  apply(event: EndEvent): readonly EndEffect[] {
+    const [state, ...effects] = stepEnd(this.#state, event)
+    const { cell } = this
+    this.#state = state
+    for (const effect of effects) {
+      if (effect === 'abort signal') this.#bodyAbort?.abort(this.#endRequest!)
+      else if (effect === 'ask descendants') this.#askDescendantsToEnd()
+      else if (effect === 'limit request') this.limitEndRequest()
+      else if (effect === 'dismiss parent' && this.owner && cell.parent)
+        threadOf(cell).calls.markUnfinished(cell.parent, '')
+    }
+    return effects
   }
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
   bodySignal(ofActor: AbortSignal): AbortSignal {
     if (this.#bodyAbort !== undefined) return this.#bodyAbort.signal
-    const controller = this.isExplicit ? new AbortController() : new TrackedAbort(this.cell.core.platform)
-    this.#bodyAbort = controller
+    const controller = (this.#bodyAbort = this.#guesses?.trackAbort() ?? new AbortController())
     const abort = (): void => controller.abort(this.#endRequest ?? (ofActor.reason as Error))
     if (this.#endRequest !== undefined || ofActor.aborted) abort()
     else ofActor.addEventListener('abort', abort)
     return controller.signal
   }
   get isAbortReceived(): boolean {
-    return this.#bodyAbort instanceof TrackedAbort && this.#bodyAbort.isReceived
+    return this.#implicitEnd?.hasNoticedAbort === true
   }
   get endSignal(): AbortSignal {
     return (this.#end ??= new AbortController()).signal
@@ -200,11 +219,14 @@ export class GoroutineRunner {
     const args = cell.init as unknown[]
     cell.init = undefined // The body owns the arguments from now on.
     const mailbox = (this.mailbox = args.pop() as Channel)
-    this.isProducer = takeOutput(this, args)
-    if (this.isProducer) [this.#endRequest, this.#reachesAll] = [undefined, false]
+    if (takeOutput(this, args)) {
+      this.apply({ type: 'assign', role: 'producer' })
+      this.#endRequest = undefined
+      this.isExplicit = true
+    }
+    this.apply({ type: 'begin' })
     if (cell.parent !== undefined) this.#args = args
     const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
-    this.isExplicit ||= this.isProducer
     if (this.isExplicit) CancelScope.of(cell).makeExplicit()
     if (this.supervised?.kind !== undefined) threadOf(cell).closeStages.trackJob(cell, true)
     const run = cell.loaded!.behavior[body]!
@@ -216,7 +238,8 @@ export class GoroutineRunner {
         return this.supervised === undefined ? result : this.#withDescendants(result)
       },
       (error, value) => {
-        this.#judgeEnd(error)
+        const hasRunningTask = this.#askedTasks?.keys().some(task => this.#started.has(task)) === true
+        this.apply({ type: 'end', exit: this.#exitOf(error), hasRunningTask })
         // The next goroutine goes on with the channels of this one.
         const restarts = this.supervised?.restarts === true && !this.#givesUp(error)
         const isContinued = this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined
@@ -234,45 +257,34 @@ export class GoroutineRunner {
   async #withDescendants(result: unknown): Promise<unknown> {
     try {
       const value = await result
-      if (this.isExplicit && this.#makesWay(undefined)) this.limitEndRequest()
-      await awaitDescendants(this)
+      await this.#onExit(undefined)
       return value
     } catch (error) {
-      if (!this.#makesWay(error)) throw error
-      this.#askDescendantsToEnd()
-      this.limitEndRequest()
-      await awaitDescendants(this)
+      const awaited = this.#onExit(error ?? new Error('threw nothing'))
+      if (awaited !== undefined) await awaited
       throw error
     }
   }
-  /** True if the body ends because it was asked to, so that another run must go on with its work. */
-  #makesWay(error: unknown): boolean {
-    if (this.#endRequest === undefined) return false
-    const kind = this.supervised?.kind
-    if (kind === undefined) return this.isAbortReceived || isCausedBy(error, WorkCut)
-    return kind === 'service' || (error !== undefined && !this.#givesUp(error))
+  #onExit(error: unknown): Promise<void> | undefined {
+    const effects = this.apply({ type: 'exit', exit: this.#exitOf(error) })
+    return effects.includes('await descendants') ? awaitDescendants(this) : undefined
+  }
+  #exitOf(error: unknown): Exit {
+    return {
+      how: error === undefined ? 'return' : toRefusal(error) instanceof Refusal ? 'refusal' : 'error',
+      hasNoticedRequest: this.isAskedToEnd && (this.isAbortReceived || isCausedBy(error, WorkCut)),
+      hasNoticedStop: !this.#state.isCut || (this.#guesses?.hasNoticedStop ?? true),
+    }
   }
   /** A refusal is the goroutine's answer, and no fault. A service owes no answer. */
   #givesUp(error: unknown): boolean {
     return this.supervised?.kind !== 'service' && toRefusal(error) instanceof Refusal
   }
-  /** Decides whether a body that was asked to end, or was cut, has ended because of that. */
-  #judgeEnd(error: unknown): void {
-    if (this.#makesWay(error)) markUnfinished(this.cell)
-    // Only an undisturbed return can wait for the answers, and only for those of goroutines that have ended.
-    const isDisturbed = (error ?? this.#cut) !== undefined
-    for (const task of this.#askedTasks?.keys() ?? []) this.isUnfinished ||= isDisturbed || this.#started.has(task)
-    if (error !== undefined) return
-    this.#isComplete = this.isExplicit
-      ? this.supervised?.kind === 'job'
-      : this.#cut !== undefined && !this.isUnfinished && !CancelScope.of(this.cell).isSeen
-  }
 
   /** After the end: notes if a goroutine that this one has started has made way, which leaves their work unfinished. */
   async judgeTasks(): Promise<void> {
-    if (this.#askedTasks === undefined || this.isUnfinished) return
-    if ((await Promise.all(this.#askedTasks.values())).includes(true)) this.isUnfinished = true
-    this.#askedTasks = undefined
+    if (this.#state.work !== 'in doubt') return
+    this.apply({ type: 'tasks answer', haveMadeWay: (await Promise.all(this.#askedTasks!.values())).includes(true) })
   }
 
   /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
@@ -285,9 +297,10 @@ export class GoroutineRunner {
       // A wait that has had no effect leaves no job unfinished. Any other use of the signal may.
       // Explicit code has put what must not be interrupted into a shield.
       const isOfIdleWait =
-        CancelScope.of(cell).isExplicit || harmlessEnds.has(error as Error) || isErrorOfIdleWait(error)
+        CancelScope.of(cell).isExplicit || harmlessEnds.has(error as Error) || this.#guesses!.wasIdle(error)
       // A goroutine below this one reports its own unfinished job.
-      const isOfDescendant = this.#reachesAll && error instanceof ActorStopped && error.actor !== cell.address.id
+      const isOfDescendant =
+        this.#state.request === 'all' && error instanceof ActorStopped && error.actor !== cell.address.id
       if (isOfIdleWait || isOfDescendant) this.cut(this.#endRequest)
       else cutGoroutine(cell, 'it has failed with its signal', ABORTED_JOB)
     }
@@ -345,7 +358,7 @@ export class GoroutineRunner {
     })
     const scope = CancelScope.of(cell)
     this.stopped = stopped
-    this.isUnfinished ||= this.#started.size > 0 || childrenOf(cell).length > 0
+    this.apply({ type: 'stop', hasChildren: this.#started.size > 0 || childrenOf(cell).length > 0 })
     this.#failCutStreams()
     this.#grace = new Alarm(() => {
       scope.cancelWaits()
@@ -360,17 +373,13 @@ export class GoroutineRunner {
 
   /** A goroutine that has yet to begin finds its signal aborted. */
   askToEnd(reason: TroupeError, reachesAll: boolean): void {
-    if (this.stopped !== undefined || this.isProducer || !isAlive(this.cell)) return
+    if (this.stopped !== undefined || this.#state.role === 'producer' || !isAlive(this.cell)) return
     // A supervised goroutine or a group asks all its descendants directly, and does not know of their starters' shields.
     if (reachesAll && this.#shieldsAbove?.isOpen) return this.#shieldsAbove.afterAll(() => this.askToEnd(reason, true))
     this.#endRequest ??= reason
-    this.#bodyAbort?.abort(this.#endRequest)
-    // A job's return completes it, so the parts of its work must not end early unless it throws.
-    if (this.supervised === undefined ? reachesAll : this.supervised.kind !== 'job') this.#askDescendantsToEnd()
+    this.apply({ type: 'request', reachesAll })
   }
   #askDescendantsToEnd(): void {
-    if (this.#reachesAll) return
-    this.#reachesAll = true
     this.awaitLateChild ??= child => this.passRequestTo(child)
     for (const task of this.#started) this.#passRequestToTask(task)
     for (const child of childrenOf(this.cell)) this.passRequestTo(child)
@@ -378,13 +387,15 @@ export class GoroutineRunner {
   #passRequestToTask(task: Task): void {
     const address = Task.addressOf(task)
     // Below a group or a supervised goroutine, each reports by itself that it has made way. One that is stopped cannot.
-    if (this.#reachesAll && (this.supervised ?? this.owner) === undefined && !Task.isStopped(task))
-      (this.#askedTasks ??= new Map()).set(task, makesWay(threadOf(this.cell), address))
+    if (this.#state.request === 'all' && (this.supervised ?? this.owner) === undefined && !Task.isStopped(task)) {
+      ;(this.#askedTasks ??= new Map()).set(task, makesWay(threadOf(this.cell), address))
+      this.apply({ type: 'ask task' })
+    }
     this.passRequestTo(address)
   }
   passRequestTo(goroutine: Address): void {
     this.needsOvertime = this.supervised === undefined
-    if (!this.#reachesAll) return
+    if (this.#state.request !== 'all') return
     this.#afterShields(() => runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine)))
   }
   limitEndRequest(): void {
@@ -409,6 +420,7 @@ export class GoroutineRunner {
     return this.#endRequest !== undefined
   }
   cut(cause: TroupeError): boolean {
+    this.apply({ type: 'cut' })
     return (this.#cut ??= cause) === cause
   }
   /** Fails the replies that a cut goroutine streams. A channel that was made elsewhere may have other producers. */

@@ -289,6 +289,7 @@ export class GoroutineSupervisor {
       runner.supervised = entry
       entry.kind = spec[4]
       runner.isExplicit = entry.kind !== undefined
+      runner.apply({ type: 'assign', role: entry.kind ?? 'named' })
       entry.startedAt = core.platform.now()
       delete data.hasNewerArgs
       data.run = new ActorRef(address, undefined)

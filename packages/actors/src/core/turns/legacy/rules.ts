@@ -9,10 +9,10 @@ import { Aborted } from '../../errors.ts'
 import type { CancelScope, Operation } from '../cancellation/cancel-scope.ts'
 import type { Cell } from '../cell.ts'
 import { warnOfCutCleanup } from '../cancellation/shields.ts'
+import { TrackedAbort } from './abort-delivery.ts'
 import { CleanupAllowance, SPARED_MS } from './cleanup-allowance.ts'
 import { type CountedChannel, HeldSlots } from './held-slots.ts'
 
-export { TrackedAbort } from './abort-delivery.ts'
 export type { CountedChannel }
 
 /** The source of a function with plain parameters and an empty body. */
@@ -21,11 +21,30 @@ const EMPTY_FUNCTION = /^[\w$\s,()]*(=>\s*)?\{\s*\}$/
 /** True if a `stopping` hook may have told an unnamed goroutine to return. */
 export const hasCode = (hook: unknown): boolean => typeof hook === 'function' && !EMPTY_FUNCTION.test(String(hook))
 
-/** True if the abort has probably ended a wait between two jobs, and no job. */
-export function isErrorOfIdleWait(error: unknown): boolean {
-  return error instanceof Aborted
-    ? error.ran === 'no'
-    : (error as Error).stack?.includes('node:timers/promises') === true
+/** Guesses why a goroutine has ended, for the events of core/context/goroutine-end.ts. */
+export class ImplicitEnd {
+  readonly #cell: Cell
+  #abort: TrackedAbort | undefined = undefined
+
+  constructor(cell: Cell) {
+    this.#cell = cell
+  }
+  /** Returns the controller of the goroutine's `ctx.signal`. */
+  trackAbort(): TrackedAbort {
+    return (this.#abort = new TrackedAbort(this.#cell.core.platform))
+  }
+  get hasNoticedAbort(): boolean {
+    return this.#abort?.isReceived === true
+  }
+  get hasNoticedStop(): boolean {
+    return this.#cell.core.cancellations.scopeOf(this.#cell).isSeen
+  }
+  /** True if the abort has probably ended a wait between two jobs, and no job. */
+  wasIdle(error: unknown): boolean {
+    return error instanceof Aborted
+      ? error.ran === 'no'
+      : (error as Error).stack?.includes('node:timers/promises') === true
+  }
 }
 
 /** Decides what the code of one scope may still do while its cancellation is pending. */
