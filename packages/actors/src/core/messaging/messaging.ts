@@ -181,43 +181,75 @@ export abstract class Messaging implements RefReceiver {
     return this.#copier.kinds === 0 ? UNBOUND : 0
   }
 
+  /** Sends an ask. In the plain case, code outside actors asks through a ref without options. */
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
-    const { owner, limits } = ref
-    refuseToWait(owner, 'ask')
+    const { address, owner, limits, via } = ref
+    const to = address.cell === undefined ? this.routes.of(address) : address
     this.sentMessages = (this.sentMessages + 2) | 0
-    if (owner?.extra !== undefined) owner.extra.hasSent = true
-    const transactions = owner?.extra?.transactions
+    const isPlain = (owner ?? limits ?? via ?? this.core.checkEarlyReply) === undefined
+    if (!isPlain) return this.#askWithRules(ref, via, to, method, name, shape, argument)
+
+    const ask = new Ask(this.core, to, name, undefined, undefined)
+    const promise = ask.promise()
+    ask.startedAt = this.platform.now()
+    ask.until = ask.startedAt + this.limits.askDeadline
+    try {
+      this.#send(ask, undefined, method, shape, argument)
+    } catch (error) {
+      ask.fail(unsendableArgument(this.failures, error, { to, method: name, shape, argument }))
+    }
+    // A timer that never fires would still wake the thread at each revolution of the wheel.
+    if (!ask.settled && ask.until < Infinity) this.timers.set(ask, ask.until)
+    return promise
+  }
+
+  /** Takes the steps of `ask`, and adds the rules of the asking actor, of the ref's options, and of keyed refs. */
+  #askWithRules(
+    { owner, limits }: ActorRef,
+    via: ActorRef['via'],
+    to: Address,
+    method: number,
+    name: string,
+    shape: number,
+    argument: unknown,
+  ): Promise<unknown> {
     const { core } = this
+    const extra = (owner as Cell | undefined)?.extra
+    if (extra?.recorded !== undefined) refuseToWait(owner, 'ask')
+    if (extra !== undefined) extra.hasSent = true
     core.checkEarlyReply?.(owner, 'ask', argument)
-    const to = ref.address.cell === undefined ? this.routes.of(ref.address) : ref.address
+
     const turn = owner?.current
     const ask = new Ask(core, to, name, limits?.['~anonymous'] === true ? undefined : owner?.address, turn?.chain)
     const promise = ask.promise()
-    const now = this.platform.now()
-    ask.startedAt = now
-    ask.via = ref.via
+    ask.startedAt = this.platform.now()
+    ask.until = ask.startedAt + (limits?.deadline ?? this.limits.askDeadline)
+    ask.via = via
     if (limits?.onLateReply !== undefined) ask.onLateReply(limits.onLateReply)
-    ask.until = now + (limits?.deadline ?? this.limits.askDeadline)
-    const isShielded = (owner as Cell | undefined)?.extra?.waits?.hasShields && shieldOf(owner as Cell) !== undefined
+
+    // A nested ask ends with the ask that the current turn handles, unless a shield or `lasting` detaches it.
+    const isShielded = extra?.waits?.hasShields && shieldOf(owner as Cell) !== undefined
     const isDetached = isShielded || limits?.lasting === true
-    // A nested ask must not outlast the ask that the current turn handles.
     const outer = isDetached ? undefined : turn?.asker
     const nested = outer !== undefined && outer.until < ask.until ? new NestedAsk(turn as Turn, ask) : undefined
     if (limits?.signal !== undefined) ask.follow(limits.signal)
     if (isDetached) ask.detach()
     else if (owner?.loaded?.hasCancellable === true) cancellationOf(owner as Cell)?.scope.addAsk(ask)
-    if (ask.via !== undefined && heldActors(this.core)?.includes(ask.via.id)) ask.fail(askOfHeldActor(ask.via.id, name))
+
+    // A transaction refuses an ask to an actor that it holds, and the asks of a turn that it has taken back.
+    const transactions = extra?.transactions
+    if (via !== undefined && heldActors(core)?.includes(via.id)) ask.fail(askOfHeldActor(via.id, name))
     if (transactions?.isLateWork === true && limits?.lasting !== true)
       ask.fail(new TurnEnded(`${name}: the turn that has started this work was taken back`))
     if (ask.settled) return paced(core, owner as Cell | undefined, promise)
+
     try {
       if (transactions?.isStored === false) this.#sendWhenStored(ask, owner!, method, shape, argument)
       else this.#send(ask, owner, method, shape, argument, nested)
     } catch (error) {
-      const sent = ask.via === undefined ? name : this.platform.methods.text(method)
+      const sent = via === undefined ? name : this.platform.methods.text(method)
       ask.fail(unsendableArgument(this.failures, error, { to, method: sent, shape, argument }))
     }
-    // A timer that never fires would still wake the thread at each revolution of the wheel.
     if (!ask.settled && ask.until < Infinity) this.timers.set(ask, ask.until)
     return promise
   }
@@ -237,6 +269,7 @@ export abstract class Messaging implements RefReceiver {
       }
     })
   }
+  /** Delivers an ask to an actor of this thread, or writes it into a frame for another. Throws NotSendable. */
   #send(
     ask: Ask,
     owner: LiveActor | undefined,
