@@ -56,6 +56,14 @@ test('figures that are unsteady or missing say so', () => {
   expect(withRatios(page, 'jobs', jobs(2, 3))).toContain('| pg-boss | 2 × faster † |')
 })
 
+test('a ratio is left out if the medians in its table name the other winner', () => {
+  const row = 'ask across threads, busy machine, p99'
+  const [ours, theirs] = pair(row, 'postMessage', 1.7) as [Row, Row]
+  const pageWith = (median: number): string => withRatios(page, 'threads', [{ ...ours, median }, theirs])
+  expect(pageWith(150)).toContain('busy machine, p99 | `postMessage` | no clear difference |')
+  expect(pageWith(70)).toContain('busy machine, p99 | `postMessage` | 1.7 × faster |')
+})
+
 test('the README leaves out a ratio that is not steady', () => {
   const readmeOf = (unsteady: number): string =>
     readmeWithRatios(readme, withRatios(page, 'persistent', pair('writes, one caller', 'plain SQL', 0.4, unsteady)))

@@ -6,6 +6,7 @@ import { amount } from './harness/table.ts'
 import { type Headline, HEADLINES, type Table, TABLES, worksOf } from './page-tables.ts'
 
 export const NOT_MEASURED = 'not measured'
+const UNCLEAR = 'no clear difference'
 const RATIOS = 'ratios'
 const RATIOS_HEAD = '| work | beside | Troupe is |\n| --- | --- | --: |\n'
 
@@ -52,10 +53,22 @@ function comparison(ratio: number): string {
   return times === 1 ? 'as fast' : `${times} × ${ratio > 1 ? 'faster' : 'slower'}`
 }
 
-function ratioLine({ label, table, row, peer }: Headline, rows: readonly Row[]): string {
+/** True if the median of the rounds' ratios names one winner, and the table's two medians the other. */
+function contradictsTable({ table, row }: Headline, ours: Row, theirs: Row): boolean {
+  const { works, means = [] } = TABLES[table]!.subject
+  const figures = [...works.flatMap(work => work.figures), ...means.map(mean => mean.figure)]
+  const { better } = figures.find(figure => figure.work === row)!
+  const isAheadInTable = better === 'more' ? ours.median > theirs.median : ours.median < theirs.median
+  return comparison(theirs.ratio!) !== comparison(1) && isAheadInTable !== theirs.ratio! > 1
+}
+
+function ratioLine(headline: Headline, rows: readonly Row[]): string {
+  const { label, table, row, peer } = headline
   const [ours, theirs] = [OURS, peer].map(name => rows.find(one => one.work === row && one.name === name))
-  const result = ours && theirs?.ratio ? comparison(theirs.ratio) + markOf(ROUNDS, ours, theirs) : NOT_MEASURED
-  return lineOf([label, TABLES[table]!.columns[peer]!, result])
+  const line = (result: string): string => lineOf([label, TABLES[table]!.columns[peer]!, result])
+  if (!ours || !theirs?.ratio) return line(NOT_MEASURED)
+  if (contradictsTable(headline, ours, theirs)) return line(UNCLEAR)
+  return line(comparison(theirs.ratio) + markOf(ROUNDS, ours, theirs))
 }
 
 function presentLine(page: string, headline: Headline): string {
