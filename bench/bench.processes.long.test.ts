@@ -18,6 +18,7 @@ import { lock } from './subjects/lock.ts'
 import { QUICK, inFlight, oneAtATime, oneWay } from './harness/measure.ts'
 import { moving } from './subjects/moving.ts'
 import { persistent } from './subjects/persistent.ts'
+import { pool } from './subjects/pool.ts'
 import { processes } from './subjects/processes.ts'
 import { transferTime, valuesPerSecond, shares, together } from './workloads/channels.ts'
 import { runsPerSecond, writesPerSecond } from './workloads/stored.ts'
@@ -41,6 +42,7 @@ const run = promisify(execFile)
 describe.concurrent('each subject, with tiny counts', () => {
   test.for([
     programs,
+    pool,
     stateful,
     threads,
     calls,
@@ -86,6 +88,7 @@ describe.concurrent('each subject, with tiny counts', () => {
 test('no two figures of a subject have one name, as they would stand in one block of the table', () => {
   for (const { name, works } of [
     programs,
+    pool,
     stateful,
     threads,
     calls,

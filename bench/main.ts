@@ -20,6 +20,7 @@ import { FULL, QUICK } from './harness/measure.ts'
 import { moving } from './subjects/moving.ts'
 import { paxos } from './subjects/paxos.ts'
 import { persistent } from './subjects/persistent.ts'
+import { pool } from './subjects/pool.ts'
 import { processes } from './subjects/processes.ts'
 import { programs } from './subjects/programs.ts'
 import { ring } from './subjects/ring.ts'
@@ -34,6 +35,7 @@ import { workflows } from './subjects/workflows.ts'
 
 const subjects: Readonly<Record<string, Subject>> = {
   programs,
+  pool,
   stateful,
   threads,
   calls,

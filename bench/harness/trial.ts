@@ -140,6 +140,7 @@ const programContenders: typeof contenders = {
 function contendersOf(work: string, name: string): typeof contenders {
   if (work.startsWith('stateful-'))
     return { [name]: async () => (await import('../workloads/stateful.ts')).statefulTrials(name) }
+  if (work.startsWith('pool-')) return { [name]: async () => (await import('../workloads/pool.ts')).poolTrials(name) }
   if (work.startsWith('programs-')) return programContenders
   if (work.startsWith('savina-')) return savinaContenders
   if (work.startsWith('jobs-')) return jobContenders

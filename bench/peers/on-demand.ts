@@ -23,6 +23,7 @@ const PACKAGES = {
   'Socket.IO': { 'socket.io': '4.8.4', 'socket.io-client': '4.8.4' },
   Redlock: { redlock: '5.0.0-beta.2', ioredis: '5.11.1' },
   Moleculer: { moleculer: '0.15.2', nats: '2.29.3' },
+  multithreading: { multithreading: '0.3.52' },
 }
 export type LargePeer = keyof typeof PACKAGES
 export const isLargePeer = (name: string): name is LargePeer => Object.hasOwn(PACKAGES, name)
