@@ -1,4 +1,4 @@
-// Follows docs/operate/machines.md on real processes, under load. It prints the times for docs/reference/limits.md.
+// Follows docs/operate/machines.md on real processes, under load. It prints the times for bench/README.md.
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

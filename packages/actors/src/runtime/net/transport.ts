@@ -1,5 +1,5 @@
 // The interface of transports, which provide ordered, gapless, two-way byte connections for links. Each transport has
-// its own file (unix.ts, tcp.ts), and test/nodes/link-contract.ts checks them all against one contract.
+// its own file (unix.ts, tcp.ts), and test/nodes/link-contract.processes.long.test.ts checks them all against one contract.
 //
 // Invariants of every connection:
 // - Bytes passed to `write` must stay unchanged until they have arrived or the connection is destroyed.
