@@ -268,7 +268,7 @@ const ring: Entry = {
     },
     {
       title: 'ring',
-      text: 'The guide is docs/internals/ring.md.',
+      text: 'The guide is docs/cluster/ring.md.',
       whole: ['ring', 'RingOptions', 'Ring', 'Plan'],
       rows: [
         'NodeSpec',
@@ -335,7 +335,7 @@ const paxos: Entry = {
     },
     {
       title: 'Consensus without actors',
-      text: 'These names are for hosts of your own. The guide is docs/internals/paxos.md.',
+      text: 'These names are for hosts of your own. The guide is docs/cluster/paxos.md.',
       whole: ['Replica', 'ReplicaOptions', 'openStore', 'StoreOptions'],
       rows: [
         'ReplicaEvent',

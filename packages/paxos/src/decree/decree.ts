@@ -47,7 +47,7 @@ const MAX_BACKOFF_DOUBLINGS = 6
 
 /**
  * One member of a group that agrees on a single value (single-decree Paxos). It has no network, disk or clock.
- * docs/internals/paxos.md explains its calls.
+ * docs/cluster/paxos.md explains its calls.
  */
 export class Decree<Value> {
   readonly #options: DecreeOptions<Value>

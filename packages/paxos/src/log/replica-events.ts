@@ -1,4 +1,4 @@
-// The events and effects of a replica, which are its whole interface. docs/internals/paxos.md lists the duties of a host.
+// The events and effects of a replica, which are its whole interface. docs/cluster/paxos.md lists the duties of a host.
 //
 // Effects are ordered. A `persist` or `snapshot` must be on disk before any later `send` leaves, even one from a later
 // step. A send marked `ahead` need not wait, as it depends on nothing unwritten. Replies never wait, because their

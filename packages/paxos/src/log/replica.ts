@@ -47,7 +47,7 @@ const STALE_READ_WAIT_MS = 20
 
 /**
  * One replica of a log that several nodes agree on (Multi-Paxos). It has no network, disk or clock: the host calls
- * `step(event, now)` and carries out the effects that it returns. docs/internals/paxos.md explains how.
+ * `step(event, now)` and carries out the effects that it returns. docs/cluster/paxos.md explains how.
  */
 export class Replica<Command, Reply> {
   readonly #options: ReplicaOptions<Command, Reply> & typeof DEFAULTS

@@ -1,5 +1,5 @@
 // The world of a simulated log: one time for all, a network, and hosts with a disk and a clock each, all chances from
-// one seed. A host does what docs/internals/paxos.md asks of one: effects in order, nothing behind a `persist` before the sync,
+// one seed. A host does what docs/cluster/paxos.md asks of one: effects in order, nothing behind a `persist` before the sync,
 // one sync for all that has gathered.
 import {
   type Ballot,

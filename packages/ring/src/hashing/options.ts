@@ -8,7 +8,7 @@ import { RingError, formatValue } from './ring-error.ts'
 
 /** The options of `ring`. */
 export interface RingOptions {
-  /** How keys are placed. docs/internals/ring.md compares the strategies. @default `'ring'` */
+  /** How keys are placed. docs/cluster/ring.md compares the strategies. @default `'ring'` */
   readonly strategy?: Strategy
   /**
    * The hash that places keys and nodes. `'ketama'` takes only `'md5'`.
