@@ -64,6 +64,9 @@ export class TooLarge extends Error {}
 /** Thrown when a message or a heartbeat did not arrive. */
 export class Interrupted extends Error {}
 
+/** The bytes that a message counts against a pull: its subjects, headers and body. The client's types lack `size`. */
+const sizeOf = (message: Msg): number => (message as Msg & { size(): number }).size()
+
 export class Cursor {
   /** The next expected stream sequence. All messages before it have arrived. */
   nextSeq: number
@@ -77,8 +80,8 @@ export class Cursor {
   #readyBytes = 0
   #received = 0
   #pulls = 0
-  /** The open pull request, and how many messages it has delivered. */
-  #pull: { readonly batch: number; readonly bytes: number; delivered: number } | undefined
+  /** The open pull request, and how many messages and bytes it has delivered. */
+  #pull: { readonly batch: number; readonly bytes: number; delivered: number; deliveredBytes: number } | undefined
   #silentTicks = 0
   #hasHeartbeat = false
   #error: Error | undefined
@@ -164,7 +167,7 @@ export class Cursor {
     else if (this.#pulls === 0) this.#request(1, maxBytes)
   }
   #request(batch: number, bytes: number): void {
-    this.#pull = { batch, bytes, delivered: 0 }
+    this.#pull = { batch, bytes, delivered: 0, deliveredBytes: 0 }
     this.#silentTicks = 0
     const [expires, heartbeat] = [PULL_EXPIRES_MS * NANOS_PER_MS, HEARTBEAT_MS * NANOS_PER_MS]
     const request = JSON.stringify({ batch, max_bytes: bytes, expires, idle_heartbeat: heartbeat })
@@ -183,7 +186,8 @@ export class Cursor {
     else if (message.subject === `${this.#inbox}.probe` && this.#silentTicks > MAX_MISSED_HEARTBEATS.local)
       this.close(new Interrupted('the line was interrupted'))
   }
-  #deliver({ reply, subject, headers, data }: Msg): void {
+  #deliver(message: Msg): void {
+    const { reply, subject, headers, data } = message
     // $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<stream seq>.<consumer seq>.<time in ns>.…
     const tokens = reply!.split('.')
     const at = tokens.length === 9 ? 5 : 7
@@ -193,7 +197,12 @@ export class Cursor {
     this.#readyBytes += data.length
     this.nextSeq = seq + 1
     this.#silentTicks = 0
-    if (this.#pull !== undefined && ++this.#pull.delivered === this.#pull.batch) this.#endPull()
+    const pull = this.#pull
+    if (pull !== undefined) {
+      pull.deliveredBytes += sizeOf(message)
+      // the server sends no status when a pull has used up its messages or its bytes exactly
+      if (++pull.delivered === pull.batch || pull.deliveredBytes >= pull.bytes) this.#endPull()
+    }
     this.#wake?.()
   }
   #endPull(): void {

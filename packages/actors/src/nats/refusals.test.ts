@@ -1,6 +1,6 @@
 import { JetStreamApiError } from '@nats-io/jetstream'
 import { expect, test } from 'vitest'
-import { diagnose } from './refusals.ts'
+import { diagnose, isGone, isStoredAlready } from './refusals.ts'
 import { FailureLog, Retries } from './retries.ts'
 
 test.each([
@@ -18,6 +18,18 @@ test.each([
   const expected = { kind, reason: `JetStream refuses: ${description} (error ${code})` }
   expect(diagnose(error)).toEqual(expected)
   expect(diagnose(new Error('wrapped by the client', { cause: error }))).toEqual(expected)
+})
+
+test.each([
+  [10043, 'sequence 3 not found', true, false],
+  [10057, 'no message found', true, false],
+  [10057, 'stream store EOF', true, false],
+  [10057, 'message delete not permitted', false, false],
+  [10071, 'wrong last sequence: 7', false, true],
+  [10164, 'wrong last sequence', false, false],
+])('error %i, %s: the message is gone (%s), or stored already (%s)', (code, description, ...expected) => {
+  const error = new JetStreamApiError({ code: 400, err_code: code, description })
+  expect([isGone(error), isStoredAlready(error)]).toEqual(expected)
 })
 
 test('ten minutes of refusals cost few requests and two lines; a later one is logged again', () => {

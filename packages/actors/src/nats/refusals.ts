@@ -69,6 +69,18 @@ function kindOf({ code, status }: ApiError): Diagnosis['kind'] {
   if (RACES.has(code)) return 'unanswered'
   return status === 400 && !TEMPORARY.has(code) ? 'permanent' : 'refused'
 }
+
+/** True if a message could not be deleted because it or its stream does not exist. */
+export function isGone(error: unknown): boolean {
+  const { code, message } = error as ApiError
+  // 10057 is any failure of the server's storage, whose text is the only detail
+  if (code === 10057) return message === 'no message found' || message === 'stream store EOF'
+  return code === 10037 || code === 10043 || code === 10059
+}
+
+/** True if a subject has a message already. 10164 has the same text, but its other message may never be stored. */
+export const isStoredAlready = (error: unknown): boolean => (error as ApiError).code === 10071
+
 function missingPermission({ operation, subject }: PermissionError): string {
   const [, cluster, kind, node] = subject.split('.')
   const ofCluster = kind === 'n' ? `troupe.${cluster}.n.${node}.>` : `troupe.${cluster}.${kind}.>`

@@ -14,7 +14,7 @@ import type { Cursor, JetStreamEndpoint } from './cursor.ts'
 import type { SentMessage, SentBody } from './duplicates.ts'
 import { type Labels, MAX_HEADER_BYTES, readLabels, writeLabels } from './labels.ts'
 import type { NatsSettings } from './options.ts'
-import { diagnose } from './refusals.ts'
+import { diagnose, isGone, isStoredAlready } from './refusals.ts'
 import { connectTo, inboxPrefixOf, importOptional, Unusable, watchServer } from './server.ts'
 import { MAX_MESSAGE_BYTES, EventSource } from './source.ts'
 import { token } from './subjects.ts'
@@ -283,7 +283,7 @@ export class Streams {
     try {
       await this.#request(() => this.#client.publish(`${subject}.${sender}`, bytes, options))
     } catch (error) {
-      if (!(error as Error).message.startsWith('wrong last sequence')) throw error
+      if (!isStoredAlready(error)) throw error
     }
   }
 
@@ -297,7 +297,7 @@ export class Streams {
     try {
       await this.#manager.streams.deleteMessage(name, seq)
     } catch (error) {
-      if ((error as Error).message !== 'no message found') throw error
+      if (!isGone(error)) throw error
     }
   }
 
