@@ -549,6 +549,25 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       await expectEachStepOnce()
     })
 
+    test('writes wait while the server refuses them all for lack of transaction ids', async () => {
+      const schema = newSchema()
+      const { commits, step, expectEachStepOnce, untilDown } = await counter(await open(server.url, { schema }))
+      const refuse = (table: string): string =>
+        `create trigger refuse before insert or update on ${schema}.${table} execute function ${schema}.refuse();`
+      await sql(
+        server.url,
+        `create function ${schema}.refuse() returns trigger language plpgsql as $$
+          begin raise 'no ids are left' using errcode = 'program_limit_exceeded'; end $$;
+        ${refuse('actor')} ${refuse('writer')}`,
+      )
+      const stepped = step()
+      await untilDown()
+      await sql(server.url, `drop function ${schema}.refuse cascade`)
+      expect(await stepped).toBe('committed')
+      expect(commits.errors[0]).toContain('no ids are left')
+      await expectEachStepOnce()
+    })
+
     test('a crash loses no confirmed commit, even where commits are asynchronous by default', async () => {
       const settings = { synchronous_commit: 'off', wal_writer_delay: '10s' }
       await server.restart(settings)

@@ -134,6 +134,8 @@ export class PostgresBatches {
   async #isTooSlow(batch: StoreBatch, { kind, reason }: PostgresFailure): Promise<boolean> {
     const { operations, isAside = false } = batch
     if (kind === 'over-limit') return true
+    // a withdrawal has no content, so if that fails too, the server refuses all writes
+    if (kind === 'program-limit') return !isWithdrawal(batch)
     // a proxy ends the connection of a statement that is too large or too slow for it
     if (operations.length === 1) return isAside && (kind === 'broken' || reason === STILL_RUNNING)
     if (reason === STILL_RUNNING) return await this.#cancel(batch, this.#deps.timeoutMs)
@@ -321,9 +323,11 @@ function answerOf({ kind }: StoreOperation, verdict: number, read: StoreAnswer |
 }
 
 /** A batch of void commits withdraws another one, and must be stored whole. */
-function canSplit({ operations }: StoreBatch): boolean {
-  return operations.length > 1 && operations.some(each => each.kind !== 'commit' || each.epoch !== VOID_EPOCH)
+function isWithdrawal({ operations }: StoreBatch): boolean {
+  return operations.every(each => each.kind === 'commit' && each.epoch === VOID_EPOCH)
 }
+
+const canSplit = (batch: StoreBatch): boolean => batch.operations.length > 1 && !isWithdrawal(batch)
 
 function replacesStateOnly(operation: StoreOperation): operation is Commit {
   if (operation.kind !== 'commit' || operation.others) return false

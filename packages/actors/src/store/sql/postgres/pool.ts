@@ -46,6 +46,8 @@ type FailureKind =
   | 'conflict'
   /** The statement was cancelled, or has run out of time or memory. A procedure may have committed before. */
   | 'over-limit'
+  /** A fixed limit of PostgreSQL: on the size of a value, or on something that all writes need. */
+  | 'program-limit'
   /** The statement is committed, but no standby has confirmed it. */
   | 'unconfirmed'
   /** No byte has moved within the timeout. */
@@ -54,8 +56,15 @@ type FailureKind =
   | 'broken'
   | 'other'
 
-function kindOf(state: string, reason: string): FailureKind {
-  if (/^(22|23|54)...$/.test(state)) return 'bad-data'
+/** The server's functions that report 54000 when it has run out of transaction ids, multixact ids or blocks of a table. */
+const EXHAUSTED_IN = /^(GetNewTransactionId|GetNewMultiXactId|md(zero)?extend|ExtendBufferedRel\w+)$/
+
+function kindOf(state: string, reason: string, routine: string): FailureKind {
+  // the store's own procedures raise this, so its text is not translated
+  if (state === '54000' && reason !== 'the answer to this batch is too large')
+    return EXHAUSTED_IN.test(routine) ? 'other' : 'program-limit'
+  // 2200H is an exhausted sequence
+  if (/^(22|23|54)...$/.test(state) && state !== '2200H') return 'bad-data'
   if (state === '55P03' || state === '40P01') return 'locked'
   if (state === '40001') return 'conflict'
   // PgBouncer has one code for all its errors
@@ -73,16 +82,18 @@ export class PostgresFailure extends StoreUnavailable {
   readonly isRefusal: boolean
   constructor(location: string, error: unknown, kind?: FailureKind) {
     super(`the store at ${location} has failed: ${reasonOf(error)}`)
-    const { code } = error as { code?: unknown }
+    const { code, routine = '' } = error as { code?: unknown; routine?: string }
     this.state = typeof code === 'string' ? code : ''
     this.reason = reasonOf(error)
-    this.kind = kind ?? kindOf(this.state, this.reason)
+    this.kind = kind ?? kindOf(this.state, this.reason, routine)
     this.isRefusal = error instanceof ConnectFailure && error.kind === 'refused'
   }
 
   /** True if the failure says nothing against the connection or the server. */
   get isAboutStatement(): boolean {
-    return ['bad-data', 'locked', 'conflict', 'unconfirmed'].includes(this.kind) || this.state === '57014'
+    return (
+      ['bad-data', 'program-limit', 'locked', 'conflict', 'unconfirmed'].includes(this.kind) || this.state === '57014'
+    )
   }
 }
 

@@ -106,6 +106,21 @@ describe('a batch', () => {
     ['breaks its own connection', { isAside: true }, [sqlError('ECONNRESET')], 'slow'],
     ['has to cancel its earlier attempt', two, [stillRunning, APPLIED], 'slow'],
     ['meets a full disk', {}, [sqlError('53100'), APPLIED], 'store-unavailable'],
+    ['meets an exhausted sequence', {}, [sqlError('2200H')], 'store-unavailable'],
+    ['has too large an answer', {}, [sqlError('54000', 'the answer to this batch is too large')], 'rejected'],
+    ['meets a fixed limit', {}, [sqlError('54000')], 'slow'],
+    [
+      'withdraws another at a fixed limit',
+      { operations: [commitOf(a, VOID_EPOCH, {})] },
+      [sqlError('54000')],
+      'store-unavailable',
+    ],
+    [
+      'finds no multixact id left',
+      {},
+      [Object.assign(sqlError('54000'), { routine: 'GetNewMultiXactId' })],
+      'store-unavailable',
+    ],
   ])('that %s', async (_, batch, replies, kind) => {
     server.on(EXCHANGE, ...replies).on('pg_cancel_backend', result(true))
     const outcome = (await open()).exchange(batchOf(batch)).catch(({ code }: { code: string }) => ({ kind: code }))
