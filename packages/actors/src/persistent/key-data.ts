@@ -19,6 +19,7 @@ import { decode, encode, type RefHooks } from '../store/values.ts'
 import type { Activation } from './activation.ts'
 import type { Changes, Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
+import { pauseHookLimit } from './hook-limit.ts'
 import { bodyOf, type CallBody } from './messages/message-body.ts'
 import { changesWithin, readRows, type RowRangeQuery } from './state/row-reader.ts'
 import type { PersistentThread, StoringThread } from './thread.ts'
@@ -173,7 +174,12 @@ export class KeyData {
   stored(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     this.#activation.commits.after(error => (error === undefined ? resolve() : reject(error)))
-    return this.core.noted(promise, 'the store')
+    return this.awaitStore(this.core.noted(promise, 'the store'))
+  }
+  /** Returns the promise. Until it settles, the time of a `started` or `stopping` hook does not count. */
+  awaitStore<T>(wait: Promise<T>): Promise<T> {
+    if (this.#activation.ownership.phase !== 'ready') void pauseHookLimit(this.cell, wait)
+    return wait
   }
 
   setRow(name: string, value: JsonText | null): void {
@@ -212,7 +218,7 @@ export class KeyData {
     const changed = this.#transactions.open?.changes.rows?.get(name)
     if (changed !== undefined) return changed
     await this.stored()
-    return await this.thread.read({ kind: 'row', group: this.group, key: this.key, name }, this.id)
+    return await this.awaitStore(this.thread.read({ kind: 'row', group: this.group, key: this.key, name }, this.id))
   }
   /** `limit` may be Infinity. Waits while the store is down. */
   async readRows(query: RowRangeQuery): Promise<Row[]> {
@@ -221,7 +227,7 @@ export class KeyData {
     this.openReads++
     const { store } = this.thread
     const isWanted = (): boolean => !this.isEnded
-    const readPage: typeof store.rows = page => store.retrying(() => store.rows(page), isWanted)
+    const readPage: typeof store.rows = page => this.awaitStore(store.retrying(() => store.rows(page), isWanted))
     return await readRows(readPage, { ...query, group: this.group, key: this.key }, overlay).finally(
       () => this.openReads--,
     )

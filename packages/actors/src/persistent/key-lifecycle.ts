@@ -323,7 +323,7 @@ export class KeyLifecycle {
       if (hasStarted && stopping !== undefined && !ctx.isEnded) await runHook(activation, () => stopping(ctx, reason))
     } finally {
       // A claim that arrives late would fence the next owner.
-      if (!core.phase.isStopping) await (this.#answer && core.noted(this.#answer.promise, 'the store'))
+      if (!core.phase.isStopping) await (this.#answer && data.awaitStore(core.noted(this.#answer.promise, 'the store')))
       for (transactions.endImplicit(); commits.isBusy; transactions.endImplicit()) await data.stored().catch(() => {})
       this.end()
     }

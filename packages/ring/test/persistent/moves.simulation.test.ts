@@ -1,9 +1,10 @@
 // Keys that move while they wait for the store. One whose move fails stays where it is, and must serve again.
 import { thread } from '@troupe/actors'
 import { environmentOf } from '@troupe/actors/hosting'
+import { rows } from '@troupe/actors/persistent'
 import { expect, test } from 'vitest'
 import { shardCoordinator } from '../../src/sharding/shard-coordinator.ts'
-import { type Ctx, outcome, run, script } from './script.ts'
+import { type Ctx, outcome, run, script, type World } from './script.ts'
 
 function failToMove(_ctx: Ctx, why: string): void {
   if (why === 'moved') throw new Error('broken')
@@ -25,6 +26,43 @@ test.each([
     sim.store.isDown = false
     await sim.sleep(2_000)
     expect(await outcome(a.ask.add(1))).toBe(3)
+  })
+})
+
+test.each(['moves', 'stops'])('a key that %s during a long outage waits without a fault', how =>
+  run(script({ thread: ctx => environmentOf(ctx).thread }), async ({ sim, a, faults }) => {
+    await a.ask.add(1)
+    const elsewhere = thread((await a.ask.thread()) === 1 ? 2 : 1)
+    const { routers } = await (await sim.lookup(shardCoordinator, 'script'))!.ask.table(0)
+    sim.store.isDown = true
+    a.tell.add(1)
+    await sim.sleep(100)
+    void (how === 'moves' ? Promise.all(routers.map(shard => shard.move(elsewhere))) : a.stop()).catch(() => {})
+    await sim.sleep(100_000)
+    sim.store.isDown = false
+    await sim.sleep(5_000)
+    expect([await outcome(a.ask.add(1)), faults]).toEqual([3, []])
+  }),
+)
+
+test.each([
+  [10_000, []],
+  [20_000, [expect.stringContaining('started')]],
+])('a started hook that takes %i ms twice is limited, but not for its read between', (ms, expected) => {
+  let world: World
+  const started = async (ctx: Ctx): Promise<void> => {
+    await world.sim.sleep(ms)
+    world.sim.store.isDown = true
+    await rows(ctx, 'table').get('settings')
+    await world.sim.sleep(ms)
+  }
+  return run(script({}, { started }), async opened => {
+    const { sim, a, faults } = (world = opened)
+    void outcome(a.with({ deadline: 200_000 }).ask.add(1))
+    await sim.sleep(100_000)
+    sim.store.isDown = false
+    await sim.sleep(25_000)
+    expect(faults).toEqual(expected)
   })
 })
 
