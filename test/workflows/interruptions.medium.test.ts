@@ -275,7 +275,7 @@ describe('limits', () => {
       expect(done.at(-1)).toBe('d')
     }))
 
-  test('a step and a run that are cancelled far back in a long queue pass their turns on', () =>
+  test('a step and a run that are cancelled far back in a long queue leave it', () =>
     inWorld(async world => {
       const { run, sleep } = world
       const limit = { name: 'one', concurrency: 1 }
@@ -294,7 +294,7 @@ describe('limits', () => {
       for (const key of ['run', 'last']) await run(key).ask.start(0)
       for (const key of ['step', 'run']) await run(key).ask.cancel()
       await sleep(500)
-      expect(await queue.status()).toMatchObject({ waiting: 523 })
+      expect(await queue.status()).toMatchObject({ waiting: 521 })
       await run('first').ask.terminate()
       await sleep(2_000)
       await queue.resume()

@@ -69,7 +69,7 @@ export class Admission {
       return false
     if (name === WAKE || activation.visit !== undefined) return true
     const isMail = queue === cell.mailbox
-    if (isMail && inbox.overtakes <= 0 && !inbox.isHeld) return false
+    if (isMail && inbox.overtakes <= 0 && !inbox.isHeld && !inbox.isOvertaken) return false
     if ((head & TIMED) !== 0 && (queue.argumentAt(0) as Delivery).cancelled) return true
     const call = name === ONCE ? keyedCallAt(cell, queue, 0, head) : undefined
     const handler = call?.handler === JOIN ? AWAITING : activation.handlerNamed(call?.handler ?? name)

@@ -20,6 +20,7 @@ import type { Activation } from './activation.ts'
 import type { Changes, Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
 import { pauseHookLimit } from './hook-limit.ts'
+import type { Inbox } from './messages/inbox.ts'
 import { bodyOf, type CallBody } from './messages/message-body.ts'
 import { changesWithin, readRows, type RowRangeQuery } from './state/row-reader.ts'
 import type { PersistentThread, StoringThread } from './thread.ts'
@@ -47,7 +48,7 @@ export class KeyData {
   readonly key: string
   /** The hooks for values whose refs send in this actor's name. */
   readonly refs: RefHooks
-  /** The reads of rows in flight. A workflow's limiter makes them between its turns, and stores what follows. */
+  /** The reads in flight. A workflow's limiter makes them between its turns, and stores what follows. */
   openReads = 0
   /** The calls of `keepAwake` that are still in force. */
   holds = 0
@@ -92,6 +93,9 @@ export class KeyData {
   /** True if so much waits for the store that further work should await `stored`. */
   get isBacklogged(): boolean {
     return this.#activation.commits.isFull
+  }
+  get inbox(): Pick<Inbox, 'isBehind' | 'isOvertaken' | 'takeTells'> {
+    return this.#activation.inbox
   }
   /** The turn of the open transaction, and the stored message that it handles. */
   get handling(): Pick<Transaction, 'turn' | 'delivery'> | undefined {
@@ -233,6 +237,11 @@ export class KeyData {
     )
   }
 
+  /** Lets the key's next operations pass bulk work at a busy store, as an ask's do, and keeps that work's batches short. */
+  hurry(): void {
+    this.#activation.admission.askedUntil = this.core.platform.now() + this.core.limits.askDeadline
+    this.thread.gate.noteHurry()
+  }
   /** Prevents passivation until the returned function is called. The actor may still move or stop. */
   keepAwake(): () => void {
     let isHeld = true

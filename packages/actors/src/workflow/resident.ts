@@ -20,6 +20,8 @@ import { ResultWaiters } from './waiting/results.ts'
 const LINGER_MS = 1_000
 const LINGER_MS_PER_ENTRY = 5
 const MAX_LINGER_MS = 60_000
+/** How long a run stays whose limiter has announced a permit. */
+const PRELOADED_MS = 4_000
 /** How long steps may go on when their actor is stopped, as by `ref.stop()`. Calls to the key wait meanwhile. */
 const STOP_GRACE_MS = 3_000
 
@@ -31,6 +33,8 @@ export class Resident extends RunStore implements RunListener {
   #waiters: ResultWaiters | undefined
   #allowPassivation: (() => void) | undefined
   #cancelLinger: (() => void) | undefined
+  /** Until when a permit is expected. */
+  #expectedUntil = 0
   #firstCommit: PromiseWithResolvers<void> | undefined
 
   /** What the key is instead of a run, if it has the name of a limit. */
@@ -61,6 +65,7 @@ export class Resident extends RunStore implements RunListener {
 
   /** Makes a run ready for a permit that is about to come. It stores nothing. */
   preload(): void {
+    this.#expectedUntil = this.keyData.core.platform.now() + PRELOADED_MS
     if (this.state.status === 'running' && this.#run === undefined) {
       this.#stayAwake()
       void (this.#run = new Run(this)).open()
@@ -162,8 +167,10 @@ export class Resident extends RunStore implements RunListener {
     this.#allowPassivation?.()
     this.#allowPassivation = undefined
     this.#cancelLinger?.()
+    const { core } = this.keyData
     const ms = Math.min(MAX_LINGER_MS, LINGER_MS + LINGER_MS_PER_ENTRY * (this.#run?.ledger.length ?? 0))
-    this.#cancelLinger = this.keyData.core.later(ms, () => this.#unload())
+    const expectedMs = this.state.endedAt === undefined ? this.#expectedUntil - core.platform.now() : 0
+    this.#cancelLinger = core.later(Math.max(ms, expectedMs), () => this.#unload())
   }
 
   /** Drops the run. The actor stops, too, unless somebody waits for the result or follows the status. */

@@ -40,6 +40,8 @@ const MIN_KEEP_UNSTARTED_MS = 86_400_000
 /** The length of each of the two random parts of a run's id, in digits of base 36. */
 const ID_PART_DIGITS = 10
 const MAX_SHORT_INPUT_CHARS = 500
+/** The deadline of a report that passes a limiter's inbox. It is short, as a busy store serves the earliest first. */
+const REPORT_DEADLINE_MS = 2_000
 
 const newPermit = ({ limiter, settings }: ResolvedLimit, ticket: string): Permit => ({
   limiter,
@@ -78,6 +80,12 @@ export class RunStore {
 
   now(): number {
     return this.keyData.now()
+  }
+
+  /** Names the clock behind `now`: that of this node, if it is in a cluster. */
+  get clocked(): { clock?: string } {
+    const { node } = this.keyData.core.platform
+    return node === undefined ? {} : { clock: node.id }
   }
 
   /** Returns a value as the store would give it back. Throws NotStorable. */
@@ -156,7 +164,10 @@ export class RunStore {
   }
 
   reportStart({ limiter, ticket }: Permit, at: number): void {
-    this.#tellLimiter(limiter, { kind: 'started', ticket, at, ignoresRepeats: true })
+    const request = { kind: 'started', ticket, at, ignoresRepeats: true, ...this.clocked } as const
+    this.#tellLimiter(limiter, request)
+    // the start is a fact, whether or not it gets stored
+    this.#askLimiter(limiter, request)
   }
 
   /**
@@ -165,8 +176,14 @@ export class RunStore {
    */
   release({ limiter, ticket }: Pick<Permit, 'limiter' | 'ticket'>, startedAt?: number, keepsOrder = false): void {
     if (startedAt === undefined) this.#tellLimiter(limiter, { kind: 'release', ticket })
-    else if (keepsOrder || !this.offers.answer(ticket, 'released'))
-      this.#tellLimiter(limiter, { kind: 'release', ticket, startedAt })
+    else if (keepsOrder) this.#tellLimiter(limiter, { kind: 'release', ticket, startedAt, ...this.clocked })
+    else if (!this.offers.answer(ticket, 'released'))
+      this.#report(limiter, { kind: 'release', ticket, startedAt, ...this.clocked })
+  }
+
+  /** Gives back a permit that no run needs. */
+  returnGrant({ limiter, ticket }: Pick<Permit, 'limiter' | 'ticket'>): void {
+    this.#report(limiter, { kind: 'release', ticket })
   }
 
   revise({ limiter, settings }: ResolvedLimit): void {
@@ -177,7 +194,7 @@ export class RunStore {
   holdQueue({ limiter, ticket }: Permit, until: number): void {
     // the release must not overtake this
     this.offers.answer(ticket, 'taken')
-    this.#tellLimiter(limiter, { kind: 'hold', until })
+    this.#report(limiter, { kind: 'hold', until })
   }
 
   /** False if the run has certainly given up the permit with this ticket. */
@@ -240,6 +257,20 @@ export class RunStore {
 
   #tellLimiter(limiter: RunKey, request: LimiterRequest): void {
     this.tell(limiter, LIMIT, request)
+  }
+
+  /** Stores a request that may be repeated, and sends a copy that passes the requests for permits in the limiter's inbox. */
+  #report(limiter: RunKey, request: LimiterRequest): void {
+    this.keyData.hurry()
+    this.#tellLimiter(limiter, request)
+    this.keyData.afterCommit(error => error === undefined && this.#askLimiter(limiter, request))
+  }
+
+  #askLimiter({ group, key }: RunKey, request: LimiterRequest): void {
+    const { keyData } = this
+    if (keyData.core.phase.isStopping || !keyData.thread.hasGroup(group)) return
+    const asked = keyData.refTo(group, key).with({ deadline: REPORT_DEADLINE_MS }).askUnknown(LIMIT, [request])
+    asked.catch(() => {}) // the stored request follows
   }
 
   // ── ends ──────────────────────────────────────────────────────────────────────────────────────────────────────

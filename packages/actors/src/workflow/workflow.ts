@@ -15,6 +15,7 @@ import { type AnyDefinition, checkWorkflow, registerWorkflow, type WorkflowDefin
 import { fromStored, timelineEntryOf, timelineQuery } from './journal/journal.ts'
 import { LIMITER_STATUS, type LimiterRequest, PAUSED_STATUS, type PermitCheck } from './limits/limiter-protocol.ts'
 import { onGrant, onPermitCheck } from './limits/permit-handlers.ts'
+import { paceStart } from './limits/start-pacer.ts'
 import { checkLabel } from './options.ts'
 import { Resident } from './resident.ts'
 import { changeIf, deleteRun, onChildRetry, retry, type RunChange } from './retries/retry-handlers.ts'
@@ -190,7 +191,8 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
     [RETRY_CHILD]: own(onChildRetry),
     [CANCEL_CHILD]: own(runs.onChildCancel),
     [CHILD_ENDED]: own(runs.onChildEnd),
-    [LIMIT]: own((key, request: LimiterRequest) => key.limiter.handle(request)),
+    [LIMIT]: (ctx: Ctx, request: LimiterRequest) =>
+      residentOf(ctx).limiter.handle(request, () => ({ withinMs: remainingTime(ctx), reply: ctx.later() })),
     [LIMIT_DUE]: own(key => key.limiter.onDue()),
   } as Record<string, Handler>
 }
@@ -198,7 +200,11 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
 /** Starts the run, and waits until it has come to its first steps, so that one commit stores both. */
 async function start(ctx: Ctx, input: unknown): Promise<boolean> {
   const resident = residentOf(ctx)
-  const isNew = runs.start(resident, input, threadOf(resident.keyData).traceHeaders())
+  const { keyData } = resident
+  const trace = threadOf(keyData).traceHeaders()
+  if (ctx.state.status === 'new' && keyData.thread.gate.isHurried) await paceStart(keyData, remainingTime(ctx))
+  // it throws if the key was lost meanwhile
+  const isNew = keyData.transact(() => runs.start(resident, input, trace))
   if (isNew && ctx.state.notices === 0) await resident.firstCommit()
   return isNew
 }

@@ -59,6 +59,8 @@ export class Inbox {
    * seldom overtakes it, and neither kind starves the other.
    */
   overtakes = Infinity
+  /** True if the mailbox goes on regardless of `overtakes`. */
+  isOvertaken = false
   /** True while the next stored message is a suspect that waits for its slot. The mailbox goes on meanwhile. */
   isHeld = false
   /** Counts the attempts at messages that have failed before. */
@@ -67,6 +69,8 @@ export class Inbox {
   sweptAt = 0
   /** False if due messages are left to the sweeps, so that another process may get them. */
   setsTimers = true
+  /** True if the latest read has left messages in the store. */
+  isBehind = false
   readonly #activation: Activation
   /** `queued`: a read waits for its batch. `sent`: the store has it. `handling`: its page is being worked off. */
   #phase: 'idle' | 'queued' | 'sent' | 'handling' | 'closed' = 'idle'
@@ -88,6 +92,8 @@ export class Inbox {
   /** By message name: the functions that cancel the timers. */
   #timers: Map<string, () => void> | undefined = undefined
   #onRead: (() => void)[] = []
+  /** The names of the messages whose turns have started since the latest read of `takeTells` began. */
+  #startedNames: Set<string> | undefined = undefined
 
   constructor(activation: Activation) {
     this.#activation = activation
@@ -164,6 +170,7 @@ export class Inbox {
   receive({ messages, more }: InboxPage): void {
     if (this.#phase !== 'sent') return
     this.#phase = 'handling'
+    this.isBehind = more
     if (messages.length > 0) {
       const page = (this.#page = new Map(messages.map(message => [message.name, message])))
       for (const changes of this.#unseen) applyTo(page, changes)
@@ -176,6 +183,31 @@ export class Inbox {
     this.answered()
     this.#queueNext()
     this.#activation.proceed()
+  }
+
+  /**
+   * Reads up to `limit` messages, more than a page has, and gives the arguments of the tells for `method` to `handle`, in
+   * one transaction that deletes them. Resolves with true if more may be stored. Call it between turns, one at a time.
+   */
+  async takeTells(method: string, limit: number, handle: (calls: (readonly unknown[])[]) => void): Promise<boolean> {
+    const { group, key, thread, data } = this.#activation
+    const started = (this.#startedNames = new Set())
+    await data.stored()
+    const { items, more } = await thread.store.retrying(
+      () => thread.store.messages({ group, key, limit }),
+      () => !data.isEnded,
+    )
+    this.#startedNames = undefined
+    const tells = items
+      .filter(({ kind, name, tries }) => kind === 'tell' && tries === 0 && !started.has(name))
+      .map(({ name, body }) => ({ name, call: data.decode(body) as CallBody }))
+      .filter(({ call }) => call.method === method)
+    if (tells.length === 0 || this.#phase === 'closed') return false
+    data.transact(() => {
+      for (const { name } of tells) data.changesFor('takeTells').changeMessage({ kind: 'delete', name })
+      handle(tells.map(({ call }) => call.args))
+    })
+    return more
   }
 
   /** Takes note of a transaction that has ended. */
@@ -237,6 +269,7 @@ export class Inbox {
     if (delivery?.hasStarted !== true) return undefined
     this.#delivery = undefined
     this.#page?.delete(delivery.message.name)
+    this.#startedNames?.add(delivery.message.name)
     if (delivery.message.tries > 0) this.retries++
     if (delivery.message.kind === 'tell') this.#tellsSince ??= this.#activation.core.platform.now()
     return delivery

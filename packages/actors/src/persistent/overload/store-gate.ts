@@ -31,6 +31,10 @@ const HEAD_START_SHARE = 2 / 3
 const EPISODE_DELAY_SHARE = 1 / 4
 /** The share of the usual delay that bulk work adds while nothing else waits. Other threads cannot pass it at this gate. */
 const BULK_DELAY_SHARE = 1 / 2
+/** After `noteHurry`: for how long bulk work is kept short, the delay that it may add, and the operations that it always gets. */
+const HURRIED_FOR_MS = 3_000
+const HURRIED_DELAY_MS = 5
+const MIN_HURRIED_ROOM = 32
 /** Joining transactions may be waiting for a key. So for each operation at the store, at most so many count as load. */
 const JOINING_PER_OPERATION = 2
 /** An ask with this little time left may expire before the gate looks again, as a poll can be late. */
@@ -76,6 +80,7 @@ export class StoreGate implements QueueObserver {
   /** The batches at the store, oldest first. */
   readonly #sent = new Set<SentBatch>()
   #failedAt = -Infinity
+  #hurriedUntil = -Infinity
   #passes = 0
   /** How many of those have gone to asks. */
   #served = 0
@@ -97,6 +102,19 @@ export class StoreGate implements QueueObserver {
   /** True if an operation need not even be compared with others. */
   isOpen(): boolean {
     return !this.isActive && this.#store.queue.size < this.#limit.operations
+  }
+  /** True while work with several commits in a row is under way, so that bulk work should keep its batches short. */
+  get isHurried(): boolean {
+    return this.#core.platform.now() < this.#hurriedUntil
+  }
+  /** How many operations bulk work may have at the store. */
+  get bulkRoom(): number {
+    if (!this.isHurried) return this.#limit.fitting(BULK_DELAY_SHARE * QUEUE_MS)
+    return Math.max(MIN_HURRIED_ROOM, Math.min(this.#limit.operations, this.#limit.fitting(HURRIED_DELAY_MS)))
+  }
+  /** Keeps bulk work short for the next seconds. */
+  noteHurry(): void {
+    this.#hurriedUntil = this.#core.platform.now() + HURRIED_FOR_MS
   }
   /** Makes an ask wait for its `leave`. Call it only while the gate is active. */
   enter(entrant: Entrant, until: number): void {
@@ -214,8 +232,7 @@ export class StoreGate implements QueueObserver {
     if (typeof next.value === 'function') {
       const { queue, value: submit } = next as WaitingOperation
       const isBulk = queue === this.#background && this.#mostUrgent === undefined
-      if (isBulk && this.#store.queue.size > this.#limit.fitting(BULK_DELAY_SHARE * QUEUE_MS) && !isStopping)
-        return false
+      if (isBulk && this.#store.queue.size > this.bulkRoom && !isStopping) return false
       queue.remove(next as WaitingOperation)
       submit()
     } else {

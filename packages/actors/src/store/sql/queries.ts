@@ -160,7 +160,8 @@ export abstract class SqlQueries {
     const columns = 'grp as "group", key, kind, name, cast(body as text) as body, due, rule, tries, ready, error'
     return await this.#database.page(
       { ...this.#select(columns, 'message', where), order: '"group", key, name', limit, sizeColumn: 'body' },
-      'report',
+      // a limiter reads its own backlog, and must not wait for an operator's report
+      key === undefined ? 'report' : 'actor',
     )
   }
 

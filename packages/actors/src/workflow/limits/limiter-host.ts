@@ -4,7 +4,9 @@
 // - A request, the grants that it causes and the rows of the queue are one transaction. An offer leaves after its
 //   commit, and is repeated by the key's next actor unless it was confirmed. So a crash neither loses nor doubles a permit.
 // - No handler awaits, so many requests share a commit.
+import type { Later } from '../../api/behavior.ts'
 import { Refusal } from '../../core/errors.ts'
+import { withTimeout } from '../../core/timeout.ts'
 import { NEVER } from '../../store/contract.ts'
 import {
   type Acquire,
@@ -31,17 +33,28 @@ import type { RunKey } from '../status.ts'
 import { retryLogOf } from '../../core/turns/overload/retry-log.ts'
 
 /** The runs whose turn comes within about this time are loaded ahead. It is well below the time that they stay. */
-const PRELOAD_MS = 200
+const PRELOAD_MS = 1_000
+/** From this many waiters on, a limiter saves each round trip that it can, as the store may be busy with more. */
+const LONG_QUEUE = 100
+/** How many requests of a backlog one commit takes. The grants of that moment wait for this commit. */
+const INTAKE_REQUESTS = 1_000
 /** After this time without an answer, an offer becomes a stored grant. */
 const OFFER_DEADLINE_MS = 10_000
 const RETRY_DELAY_MS = 1_000
 /** Numbers that go back and forth this often probably belong to two limits with one name. */
 const MAX_REVERSALS = 3
 
+/** Lets a handler reply later. `withinMs` is how long its caller waits. */
+type DeferReply = () => { readonly reply: Later<QueueStatus>; readonly withinMs: number }
+
 export class LimiterHost implements LimiterDeps {
   readonly #store: RunStore
+  /** The work between turns: reads of the store, and the changes that follow them. */
+  readonly #reads = new Set<Promise<void>>()
+  #intake: Promise<void> | undefined
   #limiter: Limiter | undefined
   #openOffers = 0
+  #timer: { readonly due: number; readonly cancel: () => void } | undefined
   /** The number of grants in about the last PRELOAD_MS, as of a time. */
   #pace = { grants: 0, at: 0 }
   readonly #preloaded = new WeakSet<QueueEntry>()
@@ -66,6 +79,8 @@ export class LimiterHost implements LimiterDeps {
     if (keyData.isEnded) return
     const holders = rows.map(([, text]) => keyData.decode(text) as Waiter)
     this.#limiter = new Limiter(this, holders)
+    // processes that share a store pass the key to and fro, and each pass would lose the time since the latest start
+    if (!keyData.isShared) this.#limiter.adoptClock(this.#store.clocked.clock, keyData.now())
     if (this.state.hasOffers) for (const holder of holders) this.offer(holder)
     this.#advance()
   }
@@ -74,19 +89,45 @@ export class LimiterHost implements LimiterDeps {
   stop(): void {
     const { keyData } = this.#store
     const { phase } = keyData.core
+    this.#timer?.cancel()
     if (!phase.startsBackgroundWork && this.#limiter?.queue.hasWaiters)
       keyData.transact(() => this.#setAlarm(keyData.now()))
   }
 
-  handle(request: LimiterRequest | QueueRequest | OfferFailed): QueueStatus | RunKey | void {
+  handle(
+    request: LimiterRequest | QueueRequest | OfferFailed,
+    defer: DeferReply,
+  ): QueueStatus | Later<QueueStatus> | RunKey | void {
     if (request.kind === 'locate') return this.#locateRunLimit()
-    if (request.kind === 'status') return this.#status()
-    if (request.kind === 'control') return this.#control(request.change)
-    if (request.kind === 'offerFailed') return this.#limiter?.offerFailed(request.waiter)
+    const { isBehind, isOvertaken } = this.#store.keyData.inbox
+    if (isBehind && this.#intake === undefined) void this.#takeBacklog()
+    if (request.kind === 'control') this.#control(request.change)
+    else if (request.kind !== 'status') return this.#apply([request])
+    return isOvertaken || this.#reads.size > 0 ? this.#completeStatus(defer) : this.#status()
+  }
+
+  #apply(requests: readonly (LimiterRequest | OfferFailed)[]): void {
+    const { keyData, clocked } = this.#store
     const limiter = this.#open()
-    if (request.kind === 'acquire' && !request.isStale) this.#warnOfCollision(request)
-    limiter.apply(request, this.#store.now())
+    for (const request of requests) {
+      if (request.kind === 'acquire' && !request.isStale) this.#warnOfCollision(request)
+      if (request.kind === 'offerFailed') limiter.offerFailed(request.waiter)
+      else limiter.apply(request, this.#store.now(), !keyData.isShared && request.clock === clocked.clock)
+    }
     this.#advance()
+  }
+
+  /** Takes the stored requests in bulk. An inbox handles 100 for each round trip, and callers add several times as many. */
+  #takeBacklog(): Promise<void> {
+    const { inbox } = this.#store.keyData
+    const apply = (calls: (readonly unknown[])[]): void => this.#apply(calls.map(([one]) => one as LimiterRequest))
+    const previous = this.#intake
+    const intake = this.#betweenTurns(async () => {
+      await previous
+      while (await inbox.takeTells(LIMIT, INTAKE_REQUESTS, apply));
+      if (this.#intake === intake) this.#intake = undefined
+    })
+    return (this.#intake = intake)
   }
 
   onDue(): void {
@@ -104,6 +145,8 @@ export class LimiterHost implements LimiterDeps {
 
   grant(waiter: Waiter): void {
     this.#store.tell(waiter, GRANTED, this.#grantFor(waiter))
+    // a busy store serves a run that is asked before those that only have stored messages
+    if (this.#store.keyData.inbox.isOvertaken) this.#ask(waiter, { ...this.#ticketOf(waiter), purpose: 'preload' })
   }
 
   offer(waiter: Waiter): void {
@@ -130,28 +173,67 @@ export class LimiterHost implements LimiterDeps {
   }
 
   readerOf(prefix: string): ReadRows<QueueEntry> {
+    return (after, limit, onRows) =>
+      void this.#betweenTurns(async () => {
+        const rows = await this.#store.keyData.readRows({ prefix, after, limit })
+        onRows(rows.map(([name, text]) => [name, JSON.parse(text) as QueueEntry]))
+        this.#transact(() => this.#advance())
+      })
+  }
+
+  readRow(name: string, onRow: (entry: QueueEntry | null) => void): void {
+    void this.#betweenTurns(async () => {
+      const text = await this.#store.keyData.readRow(name)
+      this.#transact(() => {
+        onRow(JSON.parse(text ?? 'null') as QueueEntry | null)
+        this.#advance()
+      })
+    })
+  }
+
+  #betweenTurns(work: () => Promise<void>): Promise<void> {
     const { keyData } = this.#store
-    return (after, limit, onRows) => {
-      keyData
-        .readRows({ prefix, after, limit })
-        .then(rows => {
-          onRows(rows.map(([name, text]) => [name, JSON.parse(text) as QueueEntry]))
-          this.#transact(() => this.#advance())
-        })
-        .catch(() => keyData.lose('its queue cannot be read'))
-    }
+    keyData.openReads++
+    const done = work()
+      .catch(() => keyData.lose('its queue cannot be read'))
+      .finally(() => {
+        keyData.openReads--
+        this.#reads.delete(done)
+      })
+    this.#reads.add(done)
+    return done
   }
 
   #open(): Limiter {
-    this.#store.state.limiter ??= newLimiter(Math.max(this.deployedAt, this.#store.now()))
+    const store = this.#store
+    store.state.limiter ??= { ...newLimiter(Math.max(this.deployedAt, store.now())), ...store.clocked }
     return (this.#limiter ??= new Limiter(this, []))
   }
 
   #advance(): void {
+    const { keyData } = this.#store
     const now = this.#store.now()
     const granted = this.#limiter!.advance(now)
-    if (granted > 0) this.#preload(granted, now)
-    this.#setAlarm(this.#limiter!.nextDue(now))
+    if (granted > 0) {
+      keyData.hurry()
+      this.#preload(granted, now)
+    }
+    // behind so many waiters, it does not matter whether a report comes before or after the latest requests
+    keyData.inbox.isOvertaken = this.#limiter!.queue.waiting >= LONG_QUEUE
+    const due = this.#limiter!.nextDue(now)
+    this.#setAlarm(due)
+    if (keyData.inbox.isOvertaken && due < (this.#timer?.due ?? Infinity)) this.#setTimer(due, now)
+  }
+
+  /** Grants at `due` without the alarm, which needs a read of the store first. */
+  #setTimer(due: number, now: number): void {
+    const { keyData } = this.#store
+    this.#timer?.cancel()
+    const cancel = keyData.core.later(Math.max(1, due - now), () => {
+      this.#timer = undefined
+      if (!keyData.isShared && keyData.core.phase.startsBackgroundWork) this.#transact(() => this.#advance())
+    })
+    this.#timer = { due, cancel }
   }
 
   /** Loads the runs that are next, so that no permit lies idle while its run is read from the store. */
@@ -199,7 +281,7 @@ export class LimiterHost implements LimiterDeps {
     const { keyData } = this.#store
     if (!keyData.isShared) {
       this.#openOffers--
-      return this.#transact(() => this.handle(request))
+      return this.#transact(() => this.#apply([request]))
     }
     if (keyData.isEnded || keyData.core.phase.isStopping) return
     const [retries, task] = [retryLogOf(keyData.core), `update a limit of '${keyData.group}'`]
@@ -234,7 +316,7 @@ export class LimiterHost implements LimiterDeps {
     throw new Refusal('no-limit', undefined, { message })
   }
 
-  #control(change: Partial<LimiterState>): QueueStatus {
+  #control(change: Partial<LimiterState>): void {
     const { definition, keyData } = this.#store
     const { name, limit } = definition
     const limitName = limitNameOf(keyData.key)
@@ -247,7 +329,14 @@ export class LimiterHost implements LimiterDeps {
     this.#open()
     Object.assign(this.state, change)
     this.#advance()
-    return this.#status()
+  }
+
+  /** Replies once the stored requests are counted, or when half of the caller's time is over. */
+  #completeStatus(defer: DeferReply): Later<QueueStatus> {
+    const { reply, withinMs } = defer()
+    const counted = this.#takeBacklog().then(() => Promise.all(this.#reads))
+    void withTimeout(this.#store.keyData.core, withinMs / 2, counted).then(() => reply.resolve(this.#status()))
+    return reply
   }
 
   #status(): QueueStatus {

@@ -72,8 +72,8 @@ export interface Acquire {
   readonly isStale?: true
 }
 
-/** What runs send. */
-export type LimiterRequest =
+/** What runs send. `clock` is the node that has timed a start. It is absent outside a cluster, and from an older release. */
+export type LimiterRequest = { readonly clock?: string } & (
   | Acquire
   /** `ignoresRepeats`: a second grant of this ticket would do no harm. */
   | { readonly kind: 'started'; readonly ticket: string; readonly at: number; readonly ignoresRepeats?: true }
@@ -82,6 +82,7 @@ export type LimiterRequest =
   /** The answer to a review: the code has other numbers. */
   | { readonly kind: 'revise'; readonly settings: LimitSettings; readonly at: number }
   | { readonly kind: 'hold'; readonly until: number }
+)
 
 /** What a limiter tells itself about an offer that has not been taken. */
 export interface OfferFailed {
@@ -110,6 +111,8 @@ export interface LimiterState {
   hasOffers?: boolean
   /** The recent starts: for each interval the time of its first and last start, and their number. */
   starts: [first: number, last: number, count: number][]
+  /** The node by whose clock `starts` are counted. */
+  clock?: string
   /** The waiters that an older release has put ahead of the rows. */
   front: Waiter[]
   /** The bounds of the rows, which limiter-queue.ts describes. */

@@ -3,16 +3,18 @@
 //   queue/…   │ holders, in any order │ waiters and gaps, in order of arrival │
 //          firstRow            firstWaitingRow                             nextRow
 //   rank/…    an index of the waiters that are not served in order of arrival
+//   ticket/…  an index of the waiters that may not be in memory, so that one that leaves is found
 //
 // Invariants:
 // - No number from `firstRow` to `nextRow` is missing. An older release takes all these rows for waiters. It grants the
 //   holders their permits again before anyone else, so it keeps the limit.
 // - Each waiter behind one with a priority below 0 is in the index. So the next one is at the head of one of the two.
 import { type Acquire, type LimiterState, MAX_PRIORITY, type Waiter } from './limiter-protocol.ts'
-import { type NamedRow, type ReadRows, RowWindow } from './row-window.ts'
+import { type NamedRow, PAGE_ROWS, type ReadRows, RowWindow } from './row-window.ts'
 
 const QUEUE_PREFIX = 'queue/'
 const RANK_PREFIX = 'rank/'
+const TICKET_PREFIX = 'ticket/'
 /** Numbers in row names are padded to this many digits, so that the names sort as the numbers do. */
 const ROW_NUMBER_DIGITS = 16
 const FIRST_RANK = MAX_PRIORITY + 1
@@ -22,12 +24,16 @@ const GAP = ''
 /** The value of a row. `rank` is the priority of a waiter that is in the index. */
 export interface QueueEntry extends Waiter {
   readonly rank?: number
+  /** The number of its row, for a waiter that is in the index of tickets. */
+  readonly row?: number
 }
 
 export interface QueueDeps {
   readonly state: LimiterState
   setRow(name: string, entry: QueueEntry | null): void
   readerOf(prefix: string): ReadRows<QueueEntry>
+  /** Reads a row with all changes so far, and calls `done` later, in a transaction. */
+  readRow(name: string, done: (entry: QueueEntry | null) => void): void
 }
 
 /** A waiter and its row. One of the state's `front` has none. */
@@ -54,6 +60,8 @@ export class LimiterQueue {
   /** The holders that are in rows, by row. */
   readonly holders: Map<number, Waiter> = new Map()
   readonly #rowsByTicket = new Map<string, number>()
+  /** The tickets of waiters that have left, while their rows are looked up. */
+  readonly #leaving = new Set<string>()
   readonly #deps: QueueDeps
   readonly #arrivals: RowWindow<QueueEntry>
   readonly #ranks: RowWindow<QueueEntry>
@@ -86,7 +94,9 @@ export class LimiterQueue {
     const rank = isFirst ? FIRST_RANK : priority
     if (rank < 0) state.lastLowRow = row
     const isRanked = rank > 0 || (state.lastLowRow ?? -1) >= headOf(state)
-    const entry = isRanked ? { ...waiter, rank } : waiter
+    const isDeep = row - headOf(state) >= PAGE_ROWS
+    const entry = { ...waiter, ...(isRanked && { rank }), ...(isDeep && { row }) }
+    if (isDeep) this.#deps.setRow(TICKET_PREFIX + waiter.ticket, entry)
     this.#write(this.#arrivals, queueRow(row), entry)
     if (isRanked) this.#write(this.#ranks, rankRow(rank, row), entry)
   }
@@ -114,8 +124,24 @@ export class LimiterQueue {
     return (ranks[0]?.[1].rank ?? 0) > 0 || arrivals[0]?.[1].rank !== undefined ? ranks : arrivals
   }
 
-  /** Finds a waiter among those in memory. */
-  find(ticket: string): Position | undefined {
+  /** Removes the waiter with this ticket, if there is one: at once if it is in memory, and otherwise after a read. */
+  withdraw(ticket: string): void {
+    const position = this.#find(ticket)
+    if (position !== undefined) return this.remove(position)
+    if (this.#arrivals.isComplete) return
+    // a waiter near the head is not in the index, and may be on its way into memory
+    const mayBeUnread = this.#arrivals.rows.length < PAGE_ROWS
+    this.#leaving.add(ticket)
+    this.#deps.readRow(TICKET_PREFIX + ticket, waiter => {
+      if (!this.#leaving.delete(ticket)) return
+      if (waiter === null) return mayBeUnread ? this.withdraw(ticket) : undefined
+      // an older release serves waiters without removing them from the index
+      if (waiter.row! < headOf(this.#deps.state)) this.#unindex(waiter, waiter.row!)
+      else this.#leaveGap(waiter, waiter.row!)
+    })
+  }
+
+  #find(ticket: string): Position | undefined {
     const waiter = this.#deps.state.front.find(one => one.ticket === ticket)
     if (waiter !== undefined) return { waiter }
     const head = headOf(this.#deps.state)
@@ -128,11 +154,14 @@ export class LimiterQueue {
   remove({ waiter, row }: Position): void {
     const { state } = this.#deps
     if (row === undefined) return void state.front.splice(state.front.indexOf(waiter), 1)
-    if (row === headOf(state)) {
-      this.promote({ waiter, row })
-      return void this.release(waiter.ticket)
-    }
-    this.#unrank(waiter, row)
+    if (row !== headOf(state)) return this.#leaveGap(waiter, row)
+    this.promote({ waiter, row })
+    this.release(waiter.ticket)
+  }
+
+  #leaveGap(waiter: QueueEntry, row: number): void {
+    const { state } = this.#deps
+    this.#unindex(waiter, row)
     this.#write(this.#arrivals, queueRow(row), { group: waiter.group, key: waiter.key, ticket: GAP })
     state.gaps = (state.gaps ?? 0) + 1
   }
@@ -146,7 +175,7 @@ export class LimiterQueue {
       return this.addHolder(waiter)
     }
     state.firstWaitingRow = row + 1
-    this.#unrank(waiter, row)
+    this.#unindex(waiter, row)
     this.#arrivals.set(queueRow(row), null)
     this.#noteHolder(row, waiter)
     return true
@@ -173,7 +202,9 @@ export class LimiterQueue {
     return true
   }
 
-  #unrank({ rank }: QueueEntry, row: number): void {
+  #unindex({ ticket, rank, row: indexedRow }: QueueEntry, row: number): void {
+    this.#leaving.delete(ticket)
+    if (indexedRow !== undefined) this.#deps.setRow(TICKET_PREFIX + ticket, null)
     if (rank !== undefined) this.#write(this.#ranks, rankRow(rank, row), null)
   }
 

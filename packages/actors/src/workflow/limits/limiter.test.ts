@@ -44,6 +44,10 @@ class Bench implements LimiterDeps {
       this.#reads.push(() => done(page))
     }
   }
+  readRow(name: string, done: (entry: QueueEntry | null) => void): void {
+    const entry = this.rows.get(name) ?? null
+    this.#reads.push(() => done(entry))
+  }
 
   range(after: string, before: string): [string, QueueEntry][] {
     return [...this.rows].filter(([name]) => name > after && name < before).toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -125,6 +129,50 @@ test('a waiter that leaves gets nothing, and one that has waited before is first
   expect(['c', 'b', 'b'].flatMap(ticket => bench.release(ticket))).toEqual([])
   expect(bench.limiter.queue.waiting).toBe(3)
   expect(['a', 'a', 'f', 'e', 'd'].flatMap(ticket => bench.release(ticket, 0))).toEqual(['f', 'e', 'd'])
+})
+
+test.for([[0], [0, 0, 3, -1]])(
+  'waiters that leave anywhere in a backlog get nothing, and do not count: %j',
+  priorities => {
+    const bench = new Bench({ concurrency: 3 })
+    let seed = priorities.length
+    const below = (count: number): number => (seed = (seed * 48_271) % (2 ** 31 - 1)) % count
+    const all = Array.from({ length: 2_000 }, (_, n) => ({
+      ticket: `${n}`,
+      priority: priorities[below(priorities.length)]!,
+    }))
+    const holders = all.flatMap(({ ticket, priority }) => bench.acquire(ticket, { priority }))
+    const waiting = all.slice(3)
+    // a limiter that has just been loaded has none of them in memory
+    bench.reload()
+    const leaving = [
+      ...waiting.splice(0, 600),
+      ...Array.from({ length: 900 }, () => waiting.splice(below(waiting.length), 1)[0]!),
+    ]
+    for (const { ticket } of [...leaving, ...leaving.slice(-50)]) bench.release(ticket)
+    expect([bench.settle(), bench.limiter.queue.waiting]).toEqual([[], waiting.length])
+    for (const ticket of holders) holders.push(...bench.release(ticket, 0), ...bench.settle())
+    expect(holders.slice(3)).toEqual(waiting.toSorted((a, b) => b.priority - a.priority).map(({ ticket }) => ticket))
+    expect(bench.rows.size).toBe(0)
+  },
+)
+
+test('a start that another clock has timed counts from its report', () => {
+  const bench = new Bench({ rate: { count: 1, per: 4_000 } })
+  bench.acquire('a b')
+  bench.limiter.apply({ kind: 'started', ticket: 'a', at: -4_900 }, 100, false)
+  expect([bench.advance(4_099), bench.advance(4_100)]).toEqual([[], ['grant b']])
+})
+
+test.for([
+  [5_000, 9_000],
+  [-5_000, -1_000],
+  [3_600_000, 3_600_000],
+] as const)('after a move to a clock that shows %i, the next start is at %i', ([now, next]) => {
+  const bench = new Bench({ rate: { count: 1, per: 4_000 } }, { clock: 'a', starts: [[0, 0, 1]], heldUntil: -Infinity })
+  bench.acquire('a')
+  bench.limiter.adoptClock('b', now)
+  expect([now < next ? bench.advance(next - 1) : [], bench.advance(next)]).toEqual([[], ['grant a']])
 })
 
 test('an offer that fails becomes a stored grant, unless its permit is back', () => {

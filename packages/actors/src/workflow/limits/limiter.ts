@@ -4,7 +4,8 @@
 // - Nothing is granted while `concurrency` tickets hold a permit.
 // - A grant counts against the rate until `per` ms after its work has really started. So no window of `per` ms has more
 //   than `count` starts, however late a grant arrives.
-// - A repeated release changes nothing.
+// - Starts are counted by the limiter's clock. One that another clock has timed counts from when it is reported.
+// - A repeated release or report of a start changes nothing.
 import {
   type Acquire,
   effectiveSettings,
@@ -24,6 +25,8 @@ const CHECK_HOLDERS_EVERY_MS = 300_000
 const WAKE_EVERY_MS = 60_000
 /** How soon a limiter wakes to repeat the offers that a crash has cut off. */
 const REPEAT_OFFERS_AFTER_MS = 1_000
+/** How far the clock of a limiter's new node may be ahead of its last one's, without lifting the rate. */
+const MAX_CLOCK_LEAD_MS = 10_000
 /** How long a limiter without work is kept before it is deleted. */
 const IDLE_RETENTION_MS = 60_000
 
@@ -58,21 +61,31 @@ export class Limiter {
     return this.#deps.state.holders.length + this.queue.holders.size
   }
 
-  /** Takes note of a run's request. Call `advance` next. */
-  apply(request: LimiterRequest, now: number): void {
+  /** Takes note of a run's request. Call `advance` next. `isOwnClock`: the clock of `now` has timed its start. */
+  apply(request: LimiterRequest, now: number, isOwnClock = true): void {
     const { state } = this.#deps
+    const timeOf = (at: number): number => (isOwnClock ? Math.min(at, now) : now)
     switch (request.kind) {
       case 'acquire':
         return this.#acquire(request, now)
       case 'started':
-        return this.#started(request.ticket, Math.min(request.at, now), request.ignoresRepeats === true)
+        return this.#started(request.ticket, timeOf(request.at), request.ignoresRepeats === true)
       case 'release':
-        return this.#release(request.ticket, request.startedAt, now)
+        return this.#release(request.ticket, request.startedAt === undefined ? undefined : timeOf(request.startedAt))
       case 'revise':
         return void Object.assign(state, { settings: request.settings, setAt: request.at })
       case 'hold':
         state.heldUntil = Math.max(state.heldUntil ?? 0, request.until)
     }
+  }
+
+  /** Goes on under the clock of the node `clock`. After a move, the latest start may have been just now, whatever its time says. */
+  adoptClock(clock: string | undefined, now: number): void {
+    const { state } = this.#deps
+    if (clock === undefined || clock === state.clock) return
+    const leadMs = Math.min(now - (state.starts.at(-1)?.[1] ?? now), MAX_CLOCK_LEAD_MS)
+    state.starts = state.starts.map(([first, last, count]) => [first + leadMs, last + leadMs, count])
+    state.clock = clock
   }
 
   offerFailed(waiter: Waiter): void {
@@ -130,14 +143,14 @@ export class Limiter {
       state.holders.splice(state.holders.indexOf(holder), 1)
   }
 
-  #release(ticket: string, startedAt: number | undefined, now: number): void {
+  #release(ticket: string, startedAt: number | undefined): void {
     const { state } = this.#deps
     this.#needsReview ||= ticket === this.#reviewer && startedAt === undefined
     if (this.queue.release(ticket)) return
-    if (startedAt !== undefined) this.#started(ticket, Math.min(startedAt, now), false)
-    state.holders = state.holders.filter(holder => holder.ticket !== ticket)
-    const position = this.queue.find(ticket)
-    if (position !== undefined) this.queue.remove(position)
+    if (startedAt !== undefined) this.#started(ticket, startedAt, false)
+    const at = state.holders.findIndex(holder => holder.ticket === ticket)
+    if (at >= 0) state.holders.splice(at, 1)
+    else if (startedAt === undefined) this.queue.withdraw(ticket)
   }
 
   #grant(position: Position): void {

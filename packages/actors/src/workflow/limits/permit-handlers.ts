@@ -11,7 +11,8 @@ import type { Resident } from '../resident.ts'
 
 export function onGrant(run: Resident, grant: Grant): void {
   const { state } = run
-  if (!run.mayNeed(grant.ticket)) return run.release(grant)
+  if (!run.mayNeed(grant.ticket)) return run.returnGrant(grant)
+  run.keyData.hurry()
   const { permit } = state
   if (grant.ticket !== permit?.ticket) return run.addNotice({ kind: 'grant', permit: grant })
   const hasRate = grant.hasRate ?? permit.hasRate
@@ -33,7 +34,7 @@ export function onPermitCheck(
   const isForStep = grant.ticket !== run.state.permit?.ticket
   if (purpose === 'preload') return run.preload()
   if (purpose === 'offer') return onOffer(run, grant, later)
-  if (!run.mayNeed(grant.ticket)) return run.release(grant)
+  if (!run.mayNeed(grant.ticket)) return run.returnGrant(grant)
   if (purpose !== 'review') run.checkForDeadlockSoon()
   else if (isForStep) run.addNotice({ kind: 'review', permit: grant })
   else if (run.state.status === 'queued') followCode(run, grant, false)

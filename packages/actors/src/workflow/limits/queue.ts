@@ -19,7 +19,7 @@ export interface QueueStatus {
   readonly name: string
   /** How many runs or steps hold a permit. Without a `concurrency`, they hold it only until they start. */
   readonly active: number
-  /** How many wait. One that was cancelled deep in a backlog counts until its turn comes. */
+  /** How many runs or steps wait for a permit. */
   readonly waiting: number
   /** The concurrency in force. An idle queue forgets the numbers of the code. */
   readonly concurrency?: number | undefined

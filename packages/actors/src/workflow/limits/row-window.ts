@@ -29,6 +29,11 @@ export class RowWindow<T> {
     return this.rows.length === 0 && this.#bound !== undefined
   }
 
+  /** True if `rows` has the whole range. */
+  get isComplete(): boolean {
+    return this.#bound === undefined
+  }
+
   /** Notes that a row has been written, or with null that it has left the range. */
   set(name: string, value: T | null): void {
     const { rows } = this
