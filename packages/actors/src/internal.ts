@@ -22,6 +22,7 @@ export {
   isPackedForBatches,
   keysPerFetch,
 } from './hosting/keys/key-moves.ts'
+export { openTurnOf } from './hosting/keys/local-actor.ts'
 export { type Permit, Semaphore } from './hosting/overload/semaphore.ts'
 export { refExpander, refShortener } from './core/moving/ref-lists.ts'
 export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'

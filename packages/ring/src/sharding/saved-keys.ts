@@ -44,7 +44,7 @@ export async function restoreKeys(ctx: Context<ShardKeys, 'ended'>): Promise<boo
     if (child === undefined) continue
     // An actor that has handed in its state was about to stop.
     const ending = kept !== undefined
-    ctx.state.live.set(key, { child, isHosted: false, used: ctx.now(), ending, waiting: 0, gone: undefined })
+    ctx.state.live.set(key, { child, isHosted: false, used: ctx.now(), ending })
     ctx.watch(child, 'ended', key)
     if (ending) child.stop().catch(() => {})
   }

@@ -3,7 +3,7 @@
 // Invariants:
 // - A key has at most one actor at a time.
 // - While a key's actor stops, its messages are held in order. They go to the next actor after the termination notice.
-// - A held message is a waiting interleaved turn, not state. So a shard moves only when it holds no message.
+// - The shard moves without waiting for a key. A held message is parked at its gate, and moves with it.
 // - On a node that has left the cluster no actor starts. A message that needs one is turned away, which is no fault.
 // - When a shard moves, it carries its quiet actors. The others follow in batches, and stay reachable like any moving actor.
 import {
@@ -44,18 +44,19 @@ import {
   unpipe,
   retryLog,
 } from '@troupe/actors/hosting'
-import { carriedKeys, chooseDrainTarget, type FetchOutcome, sitesWithCode } from '@troupe/actors/internal'
+import { carriedKeys, chooseDrainTarget, type FetchOutcome, openTurnOf, sitesWithCode } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
-import { type KeyedActor, resume, type UntypedRef, whenResumed } from './keys/keyed-actor.ts'
+import type { KeyedActor, UntypedRef } from './keys/keyed-actor.ts'
+import { deferReply } from './deferred-reply.ts'
 import { shardProxy } from './shard-proxy.ts'
 import { initialColocation, type Colocation, colocationHandlers } from './colocation.ts'
 import { failureLogger, openHost } from './keys/open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
-import { restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
+import { type KeptState, restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
 import { lacksRoom, offerForEviction } from './keys/overload.ts'
 import { isRepeat, type SeenTells } from './keys/seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
@@ -97,7 +98,7 @@ type Handlers = {
   stopKey(ctx: Ctx, key: string, drain: boolean): unknown
   opened(ctx: Ctx, key: string, child: UntypedRef | Refusal | undefined): void
   ended(ctx: Ctx, key: string): void
-  rest(ctx: Ctx, key: string): Promise<void>
+  rest(ctx: Ctx, key: string, lastTurn?: number): Promise<void>
   sweep(ctx: Ctx, request?: typeof ASK_FOR_IDLE): void | Promise<void>
   report(ctx: Ctx, key?: string, has?: string): ShardReport
   abandoned(ctx: Ctx): void
@@ -109,6 +110,8 @@ export type ShardBehavior = Behavior<[Ref<ShardCoordinator>], State, Handlers>
 
 /** The delay before a shard asks again for the `idle` of its node. */
 const IDLE_RETRY_MS = 1_000
+/** How often a shard checks whether an idle key has ended the turn of its timer, and can be passivated. */
+const TURN_POLL_MS = 50
 
 export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard', (inner, settings) => ({
   state: maker => ({
@@ -129,24 +132,19 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
      * Forwards a tell that is numbered for deduplication, and replies when the key's actor has it. That may take long
      * for a replicated actor, so the reply is deferred.
      */
-    async routeOnce(ctx, key, from, number, method, ...args) {
-      if (!ctx.state.live.has(key) && lacksRoom(ctx, settings, key)) return undefined
-      const arrived = ctx.later<void>()
-      const fail = (error: Error): void => arrived.reject(error)
-      await send(ctx, inner, settings, key, ({ child }) => {
-        // a replicated actor deduplicates tells in its own state, so the shard does it only for its children
-        if (!isHosted(inner) && isRepeat((ctx.state.seenTells ??= new Map()), key, from, number))
-          return arrived.resolve()
-        const delivery = tellOnce(child, from, number, method, args) ?? Promise.resolve()
-        delivery.then(() => arrived.resolve(), fail)
-      })
-      return arrived
+    routeOnce(ctx, key, from, number, method, ...args) {
+      const child = receiverFor(ctx, inner, settings, key)
+      if (child === undefined) return undefined
+      // a replicated actor deduplicates tells in its own state, so the shard does it only for its children
+      if (!isHosted(inner) && isRepeat((ctx.state.seenTells ??= new Map()), key, from, number)) return undefined
+      const delivery = tellOnce(child, from, number, method, args)
+      return delivery && deferReply(ctx, delivery)
     },
     stopKey: (ctx, key, drain) => stopKeyActor(ctx, settings, key, drain),
     opened: (ctx, key, child) => opened(ctx, settings, key, child),
     /** Handles the termination of a key's actor, for any reason. The next message spawns a new actor. */
     ended: (ctx, key) => ended(ctx, inner, settings, key),
-    rest: (ctx, key) => keepState(ctx, inner, settings, key),
+    rest: (ctx, key, lastTurn) => keepState(ctx, inner, settings, key, lastTurn),
     sweep: (ctx, request) =>
       request === ASK_FOR_IDLE ? followLocalIdle(ctx, inner, settings) : sweep(ctx, inner, settings),
     report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
@@ -155,7 +153,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     ...colocationHandlers,
   },
   options: {
-    // a held message waits as long as its actor takes to stop, and an ask is limited only by its own deadline
+    // a forwarded ask is limited only by its own deadline
     route: { interleave: true, deadline: Infinity },
     routeOnce: { interleave: true, deadline: Infinity },
     stopKey: { interleave: true, deadline: Infinity },
@@ -197,6 +195,7 @@ async function start(
   if (savesKeys) startSaving(ctx)
   if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
   offerForEviction(ctx, inner, settings)
+  if (why !== 'spawned') keyGate(ctx, settings.group).putBackAll() // the records that held them may be gone
   if (why === 'moved') {
     unpipe(ctx)
     return ctx.self.tell.gather()
@@ -221,9 +220,8 @@ function nextOwner(ctx: Ctx, { shards }: GroupSettings): string | undefined {
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
   return (ctx, key, method, ...args) => {
     if (method === FLUSH) return flushed(ctx, inner, settings, key, args[0])
-    const actor = ctx.state.live.get(key)
-    if (actor === undefined && lacksRoom(ctx, settings, key)) return undefined
-    return send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args), actor)
+    const child = receiverFor(ctx, inner, settings, key)
+    if (child !== undefined) handOver(ctx, child, method, args)
   }
 }
 
@@ -235,7 +233,7 @@ function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['ro
 function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
   if (has !== undefined)
     return ctx.state.live.has(has) || ctx.state.kept.has(has) || keyGate(ctx, settings.group).has(has)
-  return key === undefined ? buildReport(ctx) : hostOf(ctx, inner, settings, key)
+  return key === undefined ? buildReport(ctx) : receiverFor(ctx, inner, settings, key)
 }
 /**
  * Returns the shard's location and load. A request for them proves that the shard is in the table, so the shard no
@@ -248,52 +246,37 @@ function buildReport(ctx: Ctx): ShardReport {
   return { node: sites(ctx)[0]!.name, thread: environmentOf(ctx).thread, keys: live.size, passed }
 }
 
-function stopKeyActor(
-  ctx: Ctx,
-  { group }: GroupSettings,
-  key: string,
-  drain: boolean,
-): void | Promise<void> | Later<void> {
+/** The message is held until the actor has ended. Its second turn finds no actor, and replies. */
+function stopKeyActor(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean): void | Later<void> {
   const actor = ctx.state.live.get(key)
   const gate = keyGate(ctx, group)
-  if (gate.has(key) && gate.parks(ctx, key)) return undefined
-  if (actor === undefined) return ctx.state.kept.delete(key) ? ctx.state.save?.(key) : undefined
+  if (actor === undefined) {
+    if (gate.has(key) && gate.parks(ctx, key)) return undefined
+    return ctx.state.kept.delete(key) ? ctx.state.save?.(key) : undefined
+  }
   if (actor.isHosted) {
     const refused = ctx.later<void>()
     refused.reject(new InvalidCall(`${group}/${key}: it is replicated, and cannot be stopped through its ref`))
     return refused
   }
-  const stop = (): Promise<void> => {
-    if (!ctx.state.live.has(key)) return Promise.resolve()
-    actor.ending = true
-    return actor.child.stop({ drain })
-  }
-  return actor.ending || actor.waiting > 0 ? whenResumed(actor, stop) : stop()
-}
-
-/** Returns the ref of a key's replicated actor, starting that actor first if necessary. */
-async function hostOf(
-  ctx: Ctx,
-  inner: AnyBehavior,
-  settings: GroupSettings,
-  key: string,
-): Promise<UntypedRef | undefined> {
-  if (!ctx.state.live.has(key) && lacksRoom(ctx, settings, key)) return undefined
-  let host: UntypedRef | undefined
-  await send(ctx, inner, settings, key, ({ child }) => void (host = child))
-  return host
+  // the shard's watch reports the end of the actor, also if this call fails with the actor's node
+  if (!actor.ending) actor.child.stop({ drain }).catch(() => {})
+  actor.ending = true
+  return gate.hold(ctx, key)
 }
 
 /** Handles the result of starting a key's replicated actor: releases the messages held for it, or fails them. */
-function opened({ state }: Ctx, { group }: GroupSettings, key: string, child: UntypedRef | Refusal | undefined): void {
-  const actor = state.live.get(key)!
+function opened(ctx: Ctx, settings: GroupSettings, key: string, child: UntypedRef | Refusal | undefined): void {
+  const [{ group }, actor] = [settings, ctx.state.live.get(key)]
+  if (actor?.ending !== true) return // the shard has moved since
   const isRefused = child instanceof Refusal
-  if (child !== undefined && !isRefused) return resume(Object.assign(actor, { child }))
-  state.live.delete(key)
-  actor.gone?.reject(isRefused ? child : new ActorStopped(`${group}/${key}: it could not be opened`, { ran: 'no' }))
+  if (child !== undefined && !isRefused) return resume(ctx, settings, key, { ...actor, child })
+  ctx.state.live.delete(key)
+  const error = isRefused ? child : new ActorStopped(`${group}/${key}: it could not be opened`, { ran: 'no' })
+  keyGate(ctx, group).reject(key, error)
 }
 
-/** Converts a shard's state to plain data for a move. No message is held at that point. */
+/** Converts a shard's state to plain data for a move. */
 function toWire({ live, ...rest }: State): ShardStateWire {
   delete rest.save
   delete rest.savesKeys
@@ -336,8 +319,7 @@ async function followLocalIdle(ctx: Ctx, inner: AnyBehavior, settings: GroupSett
   if (idle === undefined || idle === (state.idle ?? settings.idle)) return
   state.idle = idle
   // a replicated key learns the new value when it is opened again
-  for (const [key, actor] of state.live)
-    if (actor.isHosted && !actor.ending && actor.waiting === 0) state.live.delete(key)
+  for (const [key, actor] of state.live) if (actor.isHosted && !actor.ending) state.live.delete(key)
   for (const actor of state.live.values()) actor.used = Math.min(actor.used, ctx.now())
   const timer = persistentName(inner) === undefined ? 'idleTimer' : 'sweepTimer'
   ctx.cancel(state[timer])
@@ -354,7 +336,7 @@ function flushed(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: str
   // without `idle`, a key that is not stored counts on staying in memory
   const mayEnd = (ctx.state.idle ?? settings.idle) < Infinity || persistentName(inner) !== undefined
   const actor = mayEnd ? ctx.state.live.get(key) : undefined
-  if (actor?.ending === false && actor.waiting === 0) passivate(ctx, key, actor)
+  if (actor?.ending === false) passivate(ctx, key, actor)
 }
 function passivateIdle(ctx: Ctx, settings: GroupSettings): void {
   const { idle = settings.idle } = ctx.state
@@ -376,26 +358,44 @@ function passivate(ctx: Ctx, key: string, actor: KeyedActor): void {
 }
 /**
  * Stops an idle actor and stores its state. The open turn keeps the shard from moving until the state arrives, because
- * a promise left on the old node could be lost with that node.
+ * a promise left on the old node could be lost with that node. So an actor in the turn of a timer is asked
+ * only after that turn, whose number is `lastTurn`. Only if the next has begun by then does the shard wait for a key.
  */
-async function keepState(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): Promise<void> {
+async function keepState(
+  ctx: Ctx,
+  inner: AnyBehavior,
+  settings: GroupSettings,
+  key: string,
+  lastTurn?: number,
+): Promise<void> {
   const { live, kept: all } = ctx.state
   const actor = live.get(key)!
-  // only on this thread can the actor save its state in the shard's checkpoints before it stops
-  const isElsewhere = isEnding(ctx, actor.child)
-  if (isElsewhere && hasCheckpoint(inner)) await actor.child.move(thread(environmentOf(ctx).thread)).catch(() => {})
-  // no deadline: the actor may be busy for any time, and after a timeout the shard would not know whether it stops
-  const asked = hasCheckpoint(inner)
-    ? actor.child.with({ deadline: Infinity }).ask[PASSIVATE]!()
-    : stopIfIdle(ctx, actor.child)
-  const ends = (await asked.catch(() => undefined)) as { state: unknown } | boolean | undefined
+  const turn = openTurnOf(ctx, actor.child)
+  const isBusy = turn !== undefined && turn === (lastTurn ?? turn)
+  if (isBusy && !keyGate(ctx, settings.group).has(key)) return void ctx.after(TURN_POLL_MS, 'rest', key, turn)
+  const ends = isBusy ? false : await askToStop(ctx, inner, actor.child).catch(() => undefined)
   if (typeof ends === 'object') all.set(key, ends)
   ctx.state.save?.(key)
   const hasEnded = actor.resting === 'ended'
   actor.resting = undefined
   if (hasEnded) ended(ctx, inner, settings, key)
   // passivation failed: the actor is busy, or its mailbox full
-  else if (!ends) resume(Object.assign(actor, { used: ctx.now() }))
+  else if (!ends) resume(ctx, settings, key, { ...actor, used: ctx.now() })
+}
+/** Resolves with the actor's state or with true if it stops. */
+async function askToStop(ctx: Ctx, inner: AnyBehavior, child: UntypedRef): Promise<KeptState | boolean | undefined> {
+  if (!hasCheckpoint(inner)) return await stopIfIdle(ctx, child)
+  // no deadline: after a timeout the shard would not know whether the actor stops
+  if (!isEnding(ctx, child))
+    return (await child.with({ deadline: Infinity }).ask[PASSIVATE]!()) as KeptState | undefined
+  // only on this thread can the actor save its state in the shard's checkpoints, so a later sweep tries again
+  child.move(thread(environmentOf(ctx).thread)).catch(() => {})
+  return false
+}
+/** Lets a key's actor take messages again, the held ones first. */
+function resume(ctx: Ctx, { group }: GroupSettings, key: string, actor: KeyedActor): void {
+  ctx.state.live.set(key, { ...actor, ending: false })
+  keyGate(ctx, group).release(key)
 }
 function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): void {
   const { live } = ctx.state
@@ -406,10 +406,7 @@ function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: strin
   live.delete(key)
   ctx.state.save?.(key)
   if (settings.isSingleton && persistentName(inner) !== undefined) ctx.state.sweepTimer ??= startSweeps(ctx, settings)
-  if (actor.waiting === 0) return
-  const next = spawnActor(ctx, inner, settings, key)
-  if (next !== undefined) live.set(key, Object.assign(actor, { child: next.child, used: next.used }))
-  resume(actor)
+  keyGate(ctx, settings.group).release(key)
 }
 /** Starts a key's actor. Returns undefined if this node has left the cluster. */
 function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor | undefined {
@@ -442,8 +439,7 @@ function hostActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: s
     },
   )
   ctx.pipe(opened, 'opened', key)
-  const none = { child: undefined!, waiting: 0, gone: undefined }
-  return { ...none, isHosted: true, used: ctx.now(), ending: true }
+  return { child: undefined!, isHosted: true, used: ctx.now(), ending: true }
 }
 /** Spawns a key's actor as a child, with its passivated state if there is one. */
 function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings, key: string): KeyedActor {
@@ -457,28 +453,22 @@ function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings
   ) as UntypedRef
   all.delete(key)
   ctx.watch(child, 'ended', key)
-  return { child, isHosted: false, used: ctx.now(), ending: false, waiting: 0, gone: undefined }
+  return { child, isHosted: false, used: ctx.now(), ending: false }
 }
 
-/** Calls `pass` with the key's actor, after any held messages. Spawns the actor if there is none. */
-function send(
-  ctx: Ctx,
-  inner: AnyBehavior,
-  settings: GroupSettings,
-  key: string,
-  pass: (actor: KeyedActor) => void,
-  awake = ctx.state.live.get(key),
-): void | Promise<void> {
-  const actor = awake ?? spawnActor(ctx, inner, settings, key)
-  if (actor === undefined) return turnAway(ctx)
-  const deliver = (): void => {
+/** Returns the key's actor, and spawns it if there is none. Undefined: the turn's message is parked or turned away. */
+function receiverFor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): UntypedRef | undefined {
+  let actor = ctx.state.live.get(key)
+  if (actor === undefined && lacksRoom(ctx, settings, key)) return undefined
+  actor ??= spawnActor(ctx, inner, settings, key)
+  // the actor may have stayed behind on a node that is now lost: hold messages until its termination notice
+  if (actor?.isHosted === false && isGone(ctx, actor.child)) actor.ending = true
+  if (actor === undefined) turnAway(ctx)
+  else if (actor.ending) keyGate(ctx, settings.group).hold(ctx, key)
+  else {
     actor.used = ctx.now()
     ctx.state.passed++
-    pass(actor)
+    return actor.child
   }
-  // the actor may have stayed behind on a node that is now lost: hold messages until its termination notice
-  if (!actor.isHosted && isGone(ctx, actor.child)) actor.ending = true
-  if (actor.ending || actor.waiting > 0)
-    return whenResumed(actor, () => (ctx.state.live.has(key) ? deliver() : turnAway(ctx)))
-  deliver()
+  return undefined
 }

@@ -56,6 +56,10 @@ export function inMessage(id: string, method = ''): string {
   if (id !== latest.id || method !== latest.method) latest = { id, method, text: nameInMessage(id, method) }
   return latest.text
 }
+/** Like `inMessage`, for the result of `identify`. It names the actor of a key by that key. */
+export function nameWithKey({ actor, key }: { readonly actor: string; readonly key?: string }): string {
+  return key === undefined ? inMessage(actor) : displayActor(actor, key)
+}
 /** In a flood, each error names the same call, and a name costs more than the call would have. */
 let latest = { id: '', method: '', text: '' }
 

@@ -19,6 +19,7 @@ import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
 import type { Cut } from '../supervision/cuts.ts'
 import { NO_OTHER_NODE, refusalOf } from './left-behind.ts'
+import { noteChildren } from './lost-dependents.ts'
 import { type DrainOrder, NODE_LEAVES, RemainingWork } from './remaining-work.ts'
 
 /** How long a drain waits for this thread to learn of other nodes, before it concludes that no other node is up. */
@@ -95,6 +96,7 @@ export class Drain {
     const { until } = this.#order
     if (platform.now() > until) return true
     for (const cell of here) this.#seen.add(cell)
+    if (this.#order.stage !== 'drain') noteChildren(core, here)
     const isMoving = handoffs.departures.leaving.length + handoffs.arrivals.size > 0
     this.#sawMove ||= isMoving
     // A move that is committed has no deadline, and its target may be blocked.

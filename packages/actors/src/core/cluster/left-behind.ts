@@ -4,7 +4,7 @@
 // - In a leave, an actor never moves after it was listed.
 // - The list includes what ends with such an actor: its descendants on any node, and the idle keys of a shard.
 import type { Address } from '../actors/address.ts'
-import { inMessage } from '../actors/display-names.ts'
+import { nameWithKey } from '../actors/display-names.ts'
 import { identify } from '../actors/keys.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { ActorId } from '../errors.ts'
@@ -12,7 +12,7 @@ import { childrenOf } from '../supervision/started-goroutines.ts'
 import { roleOf } from '../supervision/work-rules.ts'
 import { withTimeout } from '../timeout.ts'
 import type { Cell } from '../turns/cell.ts'
-import { managesOwnWork } from '../turns/work/under-way.ts'
+import { keepsStateInMemory, lostDependents } from './lost-dependents.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** An actor that could not be moved off the node, and the reason. */
@@ -53,9 +53,10 @@ export async function leftBehind(core: ClusterThread, isFinal: boolean): Promise
   const below = cells.flatMap(cell => {
     if (cell.extra?.remoteChildren === undefined) return []
     const away = [...cell.extra.remoteChildren.values()].filter(child => !directory.at(core.routes.of(child)))
-    return away.map(child => askForTree(core, child, `its ancestor ${cell.address.id} could not move: ${why(cell)}`))
+    const reason = `its ancestor ${nameWithKey(identify(cell.address, cell))} could not move: ${why(cell)}`
+    return away.map(child => askForTree(core, child, reason))
   })
-  return own.concat((await Promise.all(below)).flat())
+  return own.concat((await Promise.all([...below, lostDependents(core, ANSWER_TIMEOUT_MS)])).flat())
 }
 
 function reasonOf(cell: Cell): string | undefined {
@@ -67,8 +68,8 @@ function reasonOf(cell: Cell): string | undefined {
 }
 
 function describeEnd(cell: Cell, why: string): Left[] {
-  const { address, extra, state } = cell
-  const isLost = roleOf(cell) === 'actor' && extra?.transactions === undefined && !managesOwnWork(cell)
+  const { address, state } = cell
+  const isLost = keepsStateInMemory(cell)
   const entries: Left[] = [Object.assign(identify(address, cell), isLost ? { why, lost: true as const } : { why })]
   const idleKeys = typeof state === 'object' ? traitsOf(address.protocol)?.idleKeys?.(state as never) : undefined
   for (const key of idleKeys ?? []) entries.push({ actor: address.id, key, why, lost: true })
@@ -132,7 +133,7 @@ export function logLosses(core: ClusterThread, left: readonly Left[]): void {
       lost.length === 1
         ? '1 actor could not move, and has lost its state:'
         : `${lost.length} actors could not move, and have lost their state, such as`
-    parts.unshift(`${count} ${inMessage(example.actor)} (${example.why})`)
+    parts.unshift(`${count} ${nameWithKey(example)} (${example.why})`)
   }
   const level = left.some(isLostToDeadline) ? 'error' : 'warn'
   if (level === 'error') parts.push('raise the deadline')

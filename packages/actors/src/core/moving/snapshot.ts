@@ -5,7 +5,8 @@
 // - A snapshot has two parts, the state and the metadata. Most metadata is a few numbers, which need no codec.
 // - The target has already loaded the behavior's modules (departures.ts), so it knows the codecs of users' classes.
 // - The mailbox is not part of the snapshot. It follows as frames once the copy is ready.
-import { inMessage } from '../actors/display-names.ts'
+import { nameWithKey } from '../actors/display-names.ts'
+import { identify } from '../actors/keys.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { type BehaviorValue, INNER, OWN, type Source, source, wraps } from '../behaviors/definition.ts'
@@ -281,7 +282,7 @@ export function plainState<T>(cell: Cell, refuse: RefuseMove, use: (plain: unkno
 export function moveFailure(address: Address, why: MoveFailed['why'], text: string, cause?: unknown): MoveFailed {
   const { id, core } = address
   const portableCause = cause === undefined ? undefined : core.failures.portable(cause)
-  return new MoveFailed(why, `${inMessage(id)} stays where it is: ${text}`, {
+  return new MoveFailed(why, `${nameWithKey(identify(address))} stays where it is: ${text}`, {
     actor: id,
     method: 'move',
     cause: portableCause,

@@ -7,7 +7,8 @@
 // - A cut frees no lock. It aborts the lock's signal, and the code that has the lock releases it.
 import { noteCutHolder } from '../channels/moves/holders.ts'
 import type { Address } from '../actors/address.ts'
-import { inMessage } from '../actors/display-names.ts'
+import { nameWithKey } from '../actors/display-names.ts'
+import { identify } from '../actors/keys.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import { type ActorId, ActorStopped, WorkCut } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -113,8 +114,9 @@ export function cutGoroutine(cell: Cell, why: string, warning?: string): WorkCut
   return error
 }
 
-function cutError({ address: { id } }: Cell, kind: WorkKind, why: string): WorkCut {
-  return new WorkCut(`${inMessage(id)}: a ${kind} was cut, as ${why}`, { actor: id, ran: 'unknown' })
+function cutError(cell: Cell, kind: WorkKind, why: string): WorkCut {
+  const subject = identify(cell.address, cell)
+  return new WorkCut(`${nameWithKey(subject)}: a ${kind} was cut, as ${why}`, { actor: subject.actor, ran: 'unknown' })
 }
 
 /** Returns the actor whose work a goroutine is, or the actor itself. */

@@ -10,6 +10,7 @@ import { ActorScope } from '../../core/context/scope.ts'
 import { scopeOwner } from '../../core/context/thread.ts'
 import { ASKED } from '../../core/frames/message.ts'
 import type { Cell } from '../../core/turns/cell.ts'
+import { openTurns } from '../../core/turns/turn.ts'
 import { receiver, type Sends } from '../host.ts'
 
 /** True if an actor of this thread has stopped or is about to, so that it would not handle a new message. */
@@ -18,6 +19,13 @@ export function isEnding(by: Sends, ref: AnyRef): boolean {
   if (cell === undefined) return true
   const { status, extra } = cell
   return status === 'stopping' || status === 'stopped' || extra?.stop !== undefined
+}
+
+/** Returns the serial number of the oldest open turn of an actor of this thread, or undefined if it has none. */
+export function openTurnOf(by: Sends, ref: AnyRef): number | undefined {
+  const cell = localCell(by, ref)
+  const turns = cell === undefined ? [] : openTurns(cell)
+  return turns.length === 0 ? undefined : turns.reduce((oldest, { serial }) => Math.min(oldest, serial), Infinity)
 }
 
 /**

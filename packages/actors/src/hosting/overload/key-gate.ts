@@ -1,5 +1,6 @@
-// Parks the messages of a router whose keys cannot wake yet (wake-queue.ts). A parked message returns to the front of
-// the router's queue, and gets a second turn. So it holds up no other key, and moves or ends like any queued message.
+// Parks the messages of a router whose keys cannot wake yet (wake-queue.ts), or are stopping or starting. A parked
+// message returns to the front of the router's queue, and gets a second turn. So it holds up no other key, and moves or
+// ends like any queued message.
 //
 // Invariants:
 // - The messages of one key keep their order: they return together, ahead of all that have come later.
@@ -47,6 +48,12 @@ type KeyStorage = 'memory' | 'stored' | 'evictable'
 export interface RouterGate {
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
+  /** Parks the turn's message until `release` or `reject`, or refuses it if memory is short. The turn must then end. */
+  hold(ctx: Sends, key: string): void
+  /** Fails the key's parked asks with `error`. Its tells become dead letters. */
+  reject(key: string, error: TroupeError): void
+  /** Returns the messages of all keys to the router. */
+  putBackAll(): void
   /** True if messages for the key are parked. */
   has(key: string): boolean
   /** Returns the key's messages to the router, which may then wake it. */
@@ -112,6 +119,17 @@ export class KeyGate implements RouterGate, ParkedMessages {
       this.#released.clear() // Released messages come first, so these have expired or been shed.
     }
     if (this.#queue.admits(this)) return false
+    const message = this.#park(ctx, key)
+    if (message === undefined) return true
+    const asker = (message.head & ASKED) === 0 ? undefined : (message.from as Asker)
+    this.#queue.add(message, asker === undefined ? 'tells' : this.#hasBegun(asker, message) ? 'begun' : 'asks')
+    return true
+  }
+  hold(ctx: Sends, key: string): void {
+    this.#park(ctx, key)
+  }
+  /** Returns undefined if the message is refused. */
+  #park(ctx: Sends, key: string): ParkedMessage | undefined {
     const { memory } = this.#queue
     const turn = (ctx as unknown as Context).turn!
     const { asker, from, argument, bytes } = turn
@@ -124,13 +142,12 @@ export class KeyGate implements RouterGate, ParkedMessages {
     // Tells must not crowd out asks, least of all those of the handlers that they wait for.
     if (isFull && (asker === undefined || memory.parkedBytes > (1 + CROWDED_SHARE) * memory.maxParkedBytes)) {
       this.#report(message, 'memory')
-      return true
+      return undefined
     }
     this.#latest.set(key, message)
     this.count++
     memory.parkedBytes += sizeOf(message)
-    this.#queue.add(message, asker === undefined ? 'tells' : this.#hasBegun(asker, message) ? 'begun' : 'asks')
-    return true
+    return message
   }
   /** True for the ask of a handler, and for a transaction that holds another actor already. */
   #hasBegun({ chain }: Asker, { key, argument }: ParkedMessage): boolean {
@@ -161,6 +178,16 @@ export class KeyGate implements RouterGate, ParkedMessages {
   refuse(message: ParkedMessage): void {
     this.#report(message, this.#queue.pressure !== 'none' ? 'memory' : this.#isStored ? 'store' : 'thread')
     this.#drop(message)
+  }
+  reject(key: string, error: TroupeError): void {
+    const { core, address } = this.#cell
+    for (const message of [...newestFirst(this.#latest.get(key))].toReversed()) {
+      if ((message.head & ASKED) !== 0) (message.from as Asker).fail(error)
+      else core.undeliverable(address, message.head, message.from, 'stopped', message.argument)
+      this.#remove(message)
+    }
+    this.#latest.delete(key)
+    this.#proceed()
   }
   expire(message: ParkedMessage): void {
     const { core, address } = this.#cell

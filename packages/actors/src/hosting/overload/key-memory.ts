@@ -51,7 +51,8 @@ export class KeyMemory {
     return queue
   }
   get maxParkedBytes(): number {
-    const { bytes } = this.core.platform.heapGauge!
+    const { bytes } = this.core.platform.heapGauge ?? {}
+    if (bytes === undefined) return Infinity
     return Math.max(FEW_KEYS * MIN_KEY_BYTES, Math.min(PARKED_SHARE * bytes, this.#parkingRoom))
   }
 

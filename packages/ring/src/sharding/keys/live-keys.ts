@@ -1,9 +1,9 @@
-// A shard's records of its keys' actors as plain data, for a move. No message is held at that point.
+// A shard's records of its keys' actors as plain data, for a move.
 import { isCarried, isPackedForBatches, refExpander, refShortener } from '@troupe/actors/internal'
 import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
 
 /** `isNamed` tells a node of protocol 9 that a replicated actor has its key already. */
-type FullRecord = Omit<KeyedActor, 'waiting' | 'gone'> & { isNamed: true; key: string }
+type FullRecord = KeyedActor & { isNamed: true; key: string }
 /**
  * The records of all running children, for a node that knows batches. Flat lists are much cheaper to encode. A carried
  * child is null, as it has no ref until it has arrived.
@@ -17,6 +17,8 @@ export function packLiveKeys(live: ReadonlyMap<string, KeyedActor>): LiveKeysWir
   const [keys, children, times]: Columns = [[], [], []]
   let mayShorten: boolean | undefined
   for (const [key, { child, isHosted, resting, used, ending }] of live) {
+    // A replicated actor that is still starting is left out. The messages for it move too, and start it again.
+    if (isHosted && ending) continue
     if (isHosted || ending || !(mayShorten ??= isPackedForBatches(child))) {
       records.push({ key, child, isHosted, isNamed: true, resting, used, ending })
       continue
@@ -33,13 +35,13 @@ export function unpackLiveKeys(records: LiveKeysWire): Map<string, KeyedActor> {
   const live = new Map<string, KeyedActor>()
   for (const record of records) {
     if (!Array.isArray(record)) {
-      live.set(record.key, { ...record, waiting: 0, gone: undefined })
+      live.set(record.key, record)
       continue
     }
     const [keys, children, times] = record
     keys.forEach((key, at) => {
       const child = (children[at] === null ? undefined : expand(children[at] as never)) as unknown as UntypedRef
-      live.set(key, { child, isHosted: false, used: times[at]!, ending: false, waiting: 0, gone: undefined })
+      live.set(key, { child, isHosted: false, used: times[at]!, ending: false })
     })
   }
   return live

@@ -1,7 +1,7 @@
 // Opens the host of a key's actor for a shard, as in `sharded(replicated(counter))`, and passes the key to it. Handlers
 // see the key as `ctx.key`.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { closing, type HostOptions, keyGate, openHosted, perThread } from '@troupe/actors/hosting'
+import { closing, type HostOptions, keyGate, lastingScope, openHosted, perThread } from '@troupe/actors/hosting'
 import { type KeyHostOptions, Semaphore } from '@troupe/actors/internal'
 import type { GroupSettings } from '../group.ts'
 
@@ -14,10 +14,7 @@ const MAX_OPENING_KEYS = 16
 const loggedFailuresOf = perThread(() => new Map<string, number>())
 const openingQueueOf = perThread(() => new Semaphore(MAX_OPENING_KEYS))
 
-/**
- * Starts or finds a key's actor through the wrapper that runs it, such as `replicated`. The calling turn stays open
- * until the promise settles.
- */
+/** Starts or finds a key's actor through the wrapper that runs it, such as `replicated`. */
 export function openHost(
   ctx: Ctx,
   inner: AnyBehavior,
@@ -25,10 +22,11 @@ export function openHost(
   key: string,
 ): Promise<AnyRef> {
   const endReservation = keyGate(ctx, group).reserve()
+  const scope = lastingScope(ctx) // the opening outlasts the turn
   return openingQueueOf(ctx).run(onStalled => {
     const options: HostOptions & KeyHostOptions = { name: `${group}/${key}`, key, idle, onStalled }
     endReservation()
-    return openHosted(ctx, inner, init, options)!
+    return openHosted(scope, inner, init, options)!
   })
 }
 
@@ -37,7 +35,7 @@ export function openHost(
  * suppressed.
  */
 export function failureLogger(ctx: Ctx, id: string): (error: unknown) => void {
-  const { log } = ctx
+  const { log } = lastingScope(ctx)
   const [isClosing, now, loggedAt] = [closing(ctx), ctx.now(), loggedFailuresOf(ctx)]
   return error => {
     const text = `${id} could not be opened: ${error instanceof Error ? error.message : String(error)}`
