@@ -145,6 +145,9 @@ export class LocalSystem extends SystemScope implements Methods<System> {
   async acceptLoss(node: string): Promise<boolean> {
     return await (await this.#loadMaintenance()).acceptLoss(node)
   }
+  async deleteReplicated(group: string): Promise<{ deleted: number }> {
+    return await (await this.#loadMaintenance()).deleteReplicated(group)
+  }
   async #loadMaintenance(): Promise<Maintenance> {
     let loaded = await import('./cluster/maintenance.ts')
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-maintenance.js')

@@ -72,6 +72,8 @@ export interface DataHost {
   rebalance?(by: Sends, options: ReplicaMoveOptions): Promise<number>
   /** Stops waiting for the data on the lost disk of `node`. Returns false if nothing was waiting for it. */
   acceptLoss?(by: Sends, node: string): Promise<boolean>
+  /** Drops what the host has of a replicated group and its keys. Returns how many of those it has deleted. */
+  deleteReplicated?(by: Sends, group: string): Promise<number>
   /** Lists the keys of a sharded group in order, and wakes none. Rejects if the list could be incomplete. */
   keys?(by: Sends, group: string): Promise<readonly ReplicatedKey[]>
 }

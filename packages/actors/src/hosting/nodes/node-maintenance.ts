@@ -17,7 +17,7 @@ export interface Decommissioned {
   readonly unknown?: true
 }
 
-/** The operations of a system with which an operator changes machines. */
+/** The operations with which an operator changes machines. All but `canStop` run one at a time in a cluster. */
 export interface NodeMaintenance {
   /**
    * Checks that replicated data stays safe and available if `node` stops, by default this one (docs/operate/machines.md).
@@ -42,4 +42,10 @@ export interface NodeMaintenance {
    * Resolves with false if nothing was waiting for that disk. Rejects with InvalidCall or SystemClosed.
    */
   acceptLoss(node: string): Promise<boolean>
+  /**
+   * Deletes a replicated group and all its keys for good, also if no program imports its behavior. Nodes that are absent
+   * delete their replicas when they return. `deleted` counts the group or its keys, and is 0 if no node has any. Rejects
+   * with InvalidCall or SystemClosed.
+   */
+  deleteReplicated(group: string): Promise<{ deleted: number }>
 }

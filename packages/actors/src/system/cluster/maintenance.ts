@@ -81,6 +81,14 @@ export class Maintenance implements NodeMaintenance {
     })
   }
 
+  deleteReplicated(group: string): Promise<{ deleted: number }> {
+    return this.#act('deleteReplicated', async hosts => {
+      let deleted = 0
+      for (const host of hosts) deleted += (await host.deleteReplicated?.(this.#system, group)) ?? 0
+      return { deleted }
+    })
+  }
+
   get #core(): Core {
     return receiver(this.#system).core
   }

@@ -290,6 +290,9 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   acceptLoss(node: string): Promise<boolean> {
     return trackWait('acceptLoss', this.#maintenance.acceptLoss(node))
   }
+  deleteReplicated(group: string): Promise<{ deleted: number }> {
+    return trackWait('deleteReplicated', this.#maintenance.deleteReplicated(group))
+  }
   /** It serves no probes, and listens for no real signal, so a program's setup can run unchanged. */
   async leaveOnSignal(options: SignalOptions = {}): Promise<void> {
     this.#signalOptions = options
