@@ -9,5 +9,10 @@ export interface ChangedRule {
 
 /** By the commit of the release. After the next release, delete the list of this one. */
 export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
-  [V0_7_0]: [],
+  [V0_7_0]: [
+    {
+      tests: /shutdown\.simulation\.slow.*a slow step.*is cut off by a signal/,
+      why: 'leaveOnSignal exits with 1 if it has cut a step',
+    },
+  ],
 }
