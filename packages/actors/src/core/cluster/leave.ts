@@ -130,7 +130,9 @@ export async function leaveNode(
   const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
   const order = drainOrder(core, until, 'leave')
   const drained = drainNode(core, ending, order)
-  const jobsEnded = drained.then(() => new Close(core, ending).finishJobs(order.cutAt))
+  // On the last node no service can follow its actor, so none should take further jobs while the drain waits for steps.
+  const settled = core.nodes.hosting.some(({ state }) => state === 'up') ? drained : Promise.resolve()
+  const jobsEnded = settled.then(() => new Close(core, ending).finishJobs(order.cutAt))
   const [first] = await Promise.all([drained, stepsEnded, jobsEnded])
   const { copiesMs } = stageTimes({ at: until, isFirm: true }, core.platform.now())
   const keepDisk = finishCopies && !ending.isOvertaken() ? await finishCopies(copiesMs) : undefined
