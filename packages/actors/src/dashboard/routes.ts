@@ -16,6 +16,7 @@ import { type ActionName, InspectError, STATUS_OF_ERROR, type ViewName } from '.
 import type { ClusterInspector } from '../inspect/inspector.ts'
 import { pageFiles } from '../inspect/page-files.ts'
 import { within } from '../runtime/offload/time-limit.ts'
+import { printLine } from '../system/events/printer.ts'
 import type { ServerSettings } from './options.ts'
 
 const MAX_BODY_BYTES = 2 ** 20
@@ -140,6 +141,6 @@ function json(value: unknown, status = 200): HttpAnswer {
 }
 
 function unexpected(error: unknown): InspectError {
-  console.error('the dashboard has failed to answer a request:', error)
+  printLine('the dashboard has failed to answer a request:', error)
   return new InspectError('failed', 'the dashboard has failed: the standard error of its process has the cause')
 }

@@ -33,6 +33,21 @@ test('however many actors, they do not fill the screen', () => {
   expect(lines()).toHaveLength(100)
 })
 
+test('no text or error can fake a line or control the terminal, whether or not the event names a key', () => {
+  const printer = new Printer()
+  const text = 'a\ninfo fake: line\r\x1b[31m\u2028%s'
+  const error = new Error(text, { cause: new Error(text) })
+  printer.print('log', { actor: 'gateway' as ActorId, level: 'warn', text, data: error })
+  printer.print('log', { actor: 'gateway' as ActorId, level: 'warn', text: 'plain', data: text })
+  printer.print('threadLost', { thread: 1, error })
+  printer.print('minority', { why: text })
+  expect(printed).toHaveBeenCalledTimes(4)
+  for (const values of printed.mock.calls) {
+    expect(format(...values)).toContain(String.raw`info fake: line\u{d}\u{1b}[31m\u{2028}%s`)
+    expect(format(...values)).not.toMatch(/^info fake/m)
+  }
+})
+
 test('what becomes of threads', () => {
   const printer = new Printer()
   const actor = 'box#1.0.1' as ActorId

@@ -5,7 +5,7 @@
 //   to an actor that it has stopped).
 // - Unexpected dead letters are printed once per actor, method and reason, up to a limit, so a loop cannot flood the
 //   screen.
-// - Keys are untrusted text. They cannot start a new line or send control codes to the terminal.
+// - Any text may quote a caller. So every line passes `printLine`, and none can fake another or control the terminal.
 import { inspect } from 'node:util'
 import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../../core/actors/dead-letters.ts'
 import { displayActor, displayCall } from '../../core/actors/display-names.ts'
@@ -20,6 +20,8 @@ const PRINTED_REASONS: Partial<Record<DeadReason, string>> = {
   unreadable: 'their arguments cannot be read on its thread or node; see that each codec is registered there',
 }
 const MAX_PRINTED_DEAD_LETTERS = 100
+/** Matches the break before a line that could pass for a log line. The closing bracket of an object cannot. */
+const UNINDENTED_LINE = /\n(?! |[\]}]$)/gm
 const STATE_RESET = 'The actor restarts, so its state in memory was reset.'
 const HOW_TO_KEEP =
   "To keep it, throw a refusal, declare the error's class with declareRefusals, or set supervision: { onFault: 'resume' }."
@@ -36,34 +38,34 @@ export class Printer {
       printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error)
       // A supervised goroutine restarts alone, and its actor keeps its state.
       if (decision === 'restart' && method !== 'body')
-        console.error(STATE_RESET, ...(error instanceof TurnExpired ? [] : [HOW_TO_KEEP]))
+        printLine(STATE_RESET, ...(error instanceof TurnExpired ? [] : [HOW_TO_KEEP]))
     },
     unhandledRejection({ actor, key, thread, error }) {
       const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
       printAbout(key, `unhandled rejection ${where}:`, error)
     },
-    balanceFailed: ({ error }) => console.error('balance: the policy failed:', error),
+    balanceFailed: ({ error }) => printLine('balance: the policy failed:', error),
     vaultFull: vault => this.#vaultFull(vault),
-    threadLost: ({ thread, error }) => console.error(`thread ${thread} has ended:`, error),
-    threadNotReplaced: ({ thread, why }) => console.error(`thread ${thread} is not replaced: ${why}`),
-    threadBlocked: blocked => console.error(blockedLine(blocked)),
-    threadFull: full => console.error(fullLine(full)),
-    threadStuck: stuck => console.error(stuckLine(stuck)),
+    threadLost: ({ thread, error }) => printLine(`thread ${thread} has ended:`, error),
+    threadNotReplaced: ({ thread, why }) => printLine(`thread ${thread} is not replaced: ${why}`),
+    threadBlocked: blocked => printLine(blockedLine(blocked)),
+    threadFull: full => printLine(fullLine(full)),
+    threadStuck: stuck => printLine(stuckLine(stuck)),
     log: ({ actor, key, level, text, data }) =>
       printAbout(key, `${level} ${displayActor(actor, key)}: ${text}`, ...(data === undefined ? [] : [data])),
     moveFailed: ({ actor, key, error }) => printAbout(key, `${displayActor(actor, key)} could not move:`, error),
-    quarantined: quarantined => console.error(quarantinedLine(quarantined)),
+    quarantined: quarantined => printLine(quarantinedLine(quarantined)),
     storeChanged: printStoreChange,
-    storeRewound: rewound => console.error(rewoundLine(rewound)),
+    storeRewound: rewound => printLine(rewoundLine(rewound)),
     // Nodes that join or leave in order need no operator's attention.
     nodeChanged({ node, to, why }) {
-      if (to === 'suspect' || to === 'down') console.error(`node ${node} is ${to}: ${why}`)
+      if (to === 'suspect' || to === 'down') printLine(`node ${node} is ${to}: ${why}`)
     },
-    minority: ({ why }) => console.error(why),
-    expelled: ({ why }) => console.error(`this node no longer belongs to the cluster, and its system closes: ${why}`),
-    linkFailed: ({ node, error }) => console.error(`the connection with node ${node} was ended: ${error.message}`),
+    minority: ({ why }) => printLine(why),
+    expelled: ({ why }) => printLine(`this node no longer belongs to the cluster, and its system closes: ${why}`),
+    linkFailed: ({ node, error }) => printLine(`the connection with node ${node} was ended: ${error.message}`),
     nameLost: ({ actor, name }) =>
-      console.error(`${displayActor(actor)} has lost the name '${name}' to an actor of another node`),
+      printLine(`${displayActor(actor)} has lost the name '${name}' to an actor of another node`),
     majority: null,
     moved: null,
     revived: null,
@@ -86,7 +88,7 @@ export class Printer {
     if (this.#fullVaults.has(thread)) return
     this.#fullVaults.add(thread)
     const what = `the vault of thread ${thread} is full (${bytes} bytes)`
-    console.error(
+    printLine(
       `${what}: ${displayActor(actor, key)}, and others for which there is no room, cannot be started again if that thread is lost; raise createSystem({ vault })`,
     )
   }
@@ -101,28 +103,33 @@ export class Printer {
   }
 }
 
-/** Prints a line and values with the control characters of `key` escaped. Texts and errors may contain the raw key. */
+/** Prints a line and values on standard error. Escapes control characters, and indents all lines after the first. */
+export function printLine(line: string, ...values: unknown[]): void {
+  printAbout(undefined, line, ...values)
+}
+/** Like `printLine`, and also escapes the line breaks of `key`, wherever it is quoted. */
 function printAbout(key: string | undefined, line: string, ...values: unknown[]): void {
-  const clean = (text: string): string => (key === undefined ? text : text.replaceAll(key, () => escapeControls(key)))
-  const isPlain = key === undefined || escapeControls(key) === key
+  const clean = (text: string): string =>
+    (key === undefined ? text : text.replaceAll(key, () => escapeControls(key)))
+      .replaceAll(/[^\n\t]+/g, escapeControls)
+      .replaceAll(UNINDENTED_LINE, '\n  ')
+  // a harmless value stays an object, for consoles that colour or collect it
+  const shown = values.map(value => {
+    const text = typeof value === 'string' ? value : inspect(value)
+    const cleaned = clean(text)
+    return cleaned === text ? value : cleaned
+  })
   // with further arguments, the console reads a % in the first one as a placeholder
-  const first = values.length === 0 ? clean(line) : clean(line).replaceAll('%', '%%')
-  if (isPlain) return console.error(first, ...values)
-  // `inspect` indents a cause, which changes a key with line breaks. Indent all lines, so that none can pass for a log
-  // line.
-  const escaped = values.map(value => clean(inspect(value)).split('\n').map(escapeControls).join('\n  '))
-  console.error(first, ...escaped)
+  console.error(values.length === 0 ? clean(line) : clean(line).replaceAll('%', '%%'), ...shown)
 }
 function blockedLine({ thread, ms, actor, method, at }: Events['threadBlocked']): string {
   const cause = actor === undefined ? '' : ` by ${displayCall(actor, method ?? '')}`
   return `thread ${thread} has been blocked for ${ms} ms${cause}${at === undefined ? '' : ` at ${at}`}; run long computations with run()`
 }
 function printStoreChange({ from, to, location, error }: Events['storeChanged']): void {
-  // The error comes from a server, and may quote a key.
-  if (to === 'down') console.error(`the store is down, and writes wait for it: ${escapeControls(error ?? location)}`)
-  else if (to === 'slow')
-    console.error(`the store at ${location} is slow: ${escapeControls(error ?? 'calls take over a second')}`)
-  else if (from !== 'opening') console.error(`the store at ${location} is up again`)
+  if (to === 'down') printLine(`the store is down, and writes wait for it: ${error ?? location}`)
+  else if (to === 'slow') printLine(`the store at ${location} is slow: ${error ?? 'calls take over a second'}`)
+  else if (from !== 'opening') printLine(`the store at ${location} is up again`)
 }
 function rewoundLine({ location }: Events['storeRewound']): string {
   return `the store at ${location} has lost commits that it had confirmed, as after a restore or a failover to a lagging replica; persistent actors load their state again`
