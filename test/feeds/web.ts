@@ -152,9 +152,12 @@ export class Web {
         const end: EventEmitter & { readyState: number } = Object.assign(new EventEmitter(), {
           OPEN: 1,
           readyState: 1,
-          send: (data: string, sent?: () => void) => (transmit(() => this.onmessage?.({ data })), sent?.()),
+          send: (data: string, _options?: object, sent?: () => void) => (
+            transmit(() => this.onmessage?.({ data })),
+            sent?.()
+          ),
           write: (frame: Buffer) => transmit(() => this.onmessage?.({ data: textOf(frame) })),
-          ping: () => end.emit('pong'),
+          ping: (position: string) => end.emit('pong', position),
           close: () => transmit(cut),
           terminate: cut,
           end: cut,

@@ -9,6 +9,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { openBrowser } from '../harness/browser.ts'
 import { room, said } from '../fixtures/room.ts'
+import { desk } from './network-actors.ts'
 import { root } from '../harness/run.ts'
 import { type ServedDemo, serveDemo } from '../demo/served-demo.ts'
 
@@ -32,6 +33,22 @@ const chat = `<!doctype html>
     input.value = ''
   }
 </script>`
+
+test('over HTTP/1.1, the upload of a stream fails unsent and says why, and that of a Blob works', async () => {
+  await using system = await createSystem({ threads: 0 })
+  const ref = await system.spawn(desk)
+  const api = gateway(system, { desk: door(ref, { calls: ['add'], allow: anyone }) }, { base: '/api' })
+  const server = await serve({ gateway: api, fetch: () => new Response('page') }, 0)
+  await using page = await browser.newPage()
+  await page.goto(server.url)
+  const upload = (file: string): Promise<unknown> =>
+    page.evaluate(`import('/api/client.js')
+      .then(({ client }) => client('/api').desk.ask.add(${file}, 'file'))
+      .catch(({ code, ran, message }) => ({ code, ran, message }))`)
+  const refusal = { code: 'invalid-call', ran: 'no', message: expect.stringContaining('HTTP/2') }
+  expect(await upload("new Blob(['abc']).stream()")).toEqual(refusal)
+  expect([await upload("new Blob(['abc'])"), await ref.ask.ran()]).toEqual([3, ['file']])
+})
 
 test('two pages chat while the room moves and the server is restarted, and nobody loses a line', async () => {
   const system = await createSystem({ threads: 2 })

@@ -229,7 +229,7 @@ test('the client is for pages too: it loads nothing of Node.js, and what gateway
   expect(loaded.size).toBeGreaterThan(1) // errors are those of the whole package
   const page = readFileSync(join(dist, 'client-page.js'))
   expect(page.toString()).not.toMatch(/\bimport\b/)
-  expect(gzipSync(page).length).toBeLessThan(7.5 * 1024)
+  expect(gzipSync(page).length).toBeLessThan(8 * 1024)
 })
 
 test('what it has of others is part of it, with the licence; nothing that wants a build script is installed', async () => {

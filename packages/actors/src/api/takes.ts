@@ -6,6 +6,8 @@
 // - Any Standard Schema works, such as those of zod, valibot and arktype.
 // - A wrapper keeps the schemas of the handlers that it wraps.
 import type { Handler } from '../core/behaviors/definition.ts'
+import type { Context } from '../core/context/context.ts'
+import { scopeOwner } from '../core/context/thread.ts'
 import { InvalidCall, describeValue, Refusal, TroupeError } from '../core/errors.ts'
 
 /** The Standard Schema interface, which validators such as zod, valibot and arktype implement. */
@@ -154,20 +156,44 @@ const isListOfBytes = (value: unknown, max: number): boolean =>
 /** Wraps a handler so that each of its streamed arguments throws if the stream is cut off. */
 function withCheckedStreams(schemas: readonly unknown[], handler: Handler): Handler {
   return (ctx, ...args) =>
-    handler(ctx, ...args.map((arg, at) => (isStreamed(schemas[at]) ? readChunks(arg as AsyncIterable<unknown>) : arg)))
+    handler(
+      ctx,
+      ...args.map((arg, at) =>
+        isStreamed(schemas[at]) ? readChunks(arg as AsyncIterable<unknown>, turnExtender(ctx as Context)) : arg,
+      ),
+    )
 }
+const cutOffs = new WeakSet<object>()
+/** True for a streamed argument that has ended before its file, and for the Refusal that it has thrown. */
+export const wasCutOff = (value: unknown): boolean => cutOffs.has(value as object)
 /**
  * Yields the chunks of an upload, and throws a Refusal if it is cut off. A string in the stream is the Refusal's code.
  */
-async function* readChunks(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
+async function* readChunks(parts: AsyncIterable<unknown>, onChunk: () => void): AsyncGenerator<Uint8Array> {
+  // `ran` is not 'yes', so a persistent actor takes the turn back
+  const cutOff = (code: string, why: string): Refusal => {
+    const refusal = new Refusal(code, undefined, { message: `the data was cut off: ${why}`, ran: 'unknown' })
+    cutOffs.add(parts).add(refusal)
+    return refusal
+  }
   try {
     for await (const part of parts) {
-      if (typeof part === 'string') throw new Refusal(part, undefined, { message: `the data was cut off: ${part}` })
+      if (typeof part === 'string') throw cutOff(part, part)
+      onChunk()
       yield part as Uint8Array
     }
   } catch (error) {
     if (error instanceof Refusal || !(error instanceof TroupeError)) throw error
     // The sender was lost, which must not count as a fault of the receiving actor.
-    throw new Refusal('interrupted', undefined, { message: `the data was cut off: ${error.message}` })
+    throw cutOff('interrupted', error.message)
+  }
+}
+/** Returns a function that restarts the system's time limit for this turn. A handler's own `deadline` stays as it is. */
+function turnExtender(ctx: Context): () => void {
+  const { turn } = ctx
+  if (turn === undefined || turn.method.limit !== undefined) return () => {}
+  const { core } = ctx[scopeOwner]()
+  return () => {
+    if (!turn.ended && turn.slot >= 0) core.timers.set(turn, core.platform.now() + core.limits.turnLimit)
   }
 }

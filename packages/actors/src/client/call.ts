@@ -7,11 +7,12 @@
 // - Only calls that have not run, or got no response, are retried. Other errors go to the caller.
 // - Only the first attempt may use a WebSocket, so a retry has the page's current cookies.
 // - While the server seems down, a probe precedes each attempt. So a call made during an outage runs once afterwards.
+import { Deadline } from './deadline.ts'
 import type { CallOptions, Problem } from './door-types.ts'
 import { eventsOf } from './event-stream.ts'
 import { type CallError, cutOff, failure, failureOf } from './failure.ts'
 import type { Ran } from './refusal.ts'
-import type { Requests } from './requests.ts'
+import { type Requests, STREAMED } from './requests.ts'
 import { NOT_RUN } from './socket-calls.ts'
 import { fromJson, toJson } from './value.ts'
 import { backoffMs } from './backoff.ts'
@@ -21,12 +22,6 @@ export type CallBody = readonly [body: NonNullable<RequestInit['body']>, type: s
 
 /** Returns a random unique id. Pages that are served without TLS have no `randomUUID`. */
 export const newId = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-')
-
-/** How long the client waits beyond the deadline, so that the gateway's own timeout response can arrive. */
-const DEADLINE_GRACE_MS = 1_000
-
-/** The cap on a deadline. A timer that is set for more than 2 ** 31 ms fires at once. */
-const MAX_DEADLINE_MS = 2 ** 30
 
 /**
  * Encodes the arguments of a call. A file, or bytes that are the only argument, are sent raw, and anything else as
@@ -57,43 +52,47 @@ export async function call(
   requests: Requests,
   path: string,
   [body, type, query]: CallBody,
-  { deadline = 5_000, signal, idempotencyKey }: CallOptions,
+  { deadline: chosenMs, signal, idempotencyKey }: CallOptions,
   startedAt: number = performance.now(),
 ): Promise<unknown> {
-  const remainingMs = (): number => startedAt + Math.min(deadline, MAX_DEADLINE_MS) - performance.now()
-  const controller = new AbortController()
-  const deadlineTimer = setTimeout(() => controller.abort(), remainingMs() + DEADLINE_GRACE_MS)
+  const isStream = body instanceof ReadableStream
+  const deadline = new Deadline(chosenMs, startedAt, isStream ? Infinity : sizeOf(body))
+  const { controller } = deadline
+  // the gateway's wait includes the transfer of a file in chunks, and starts after that of JSON
+  const waitMs = (): number => deadline.remainingMs + (typeof body === 'string' ? 0 : deadline.sendMs)
   const ended = signal ? AbortSignal.any([controller.signal, signal]) : controller.signal
   const key = encodeURIComponent(idempotencyKey || newId())
-  const headers = (): Record<string, string> => ({ 'idempotency-key': key, prefer: `wait=${remainingMs() / 1_000}` })
+  const headers = (): Record<string, string> => ({ 'idempotency-key': key, prefer: `wait=${waitMs() / 1_000}` })
   const target = query ? path + (path.includes('?') ? '&' : '?') + query : path
   let ran: Ran = 'no'
   const date = Date.now() // `performance.now()` may stop while the machine sleeps
   const age = (): number => Math.ceil(Math.max(performance.now() - startedAt, Date.now() - date)) + 1
   try {
     for (let tries = 0; ; tries++) {
-      if (remainingMs() <= 0) controller.abort()
+      if (deadline.remainingMs <= 0) controller.abort()
       ended.throwIfAborted()
       const before: Ran = ran
       const retryHeaders = before === 'no' ? {} : { 'troupe-again': `${age()}` }
       try {
         if (tries === 0 && typeof body === 'string' && requests.socketCalls?.()) {
           ran = 'unknown'
-          const reply = await requests.callBySocket(target, body, headers(), ended)
+          const reply = await requests.callBySocket(target, body, headers(), ended, deadline)
           if (reply !== NOT_RUN) return reply
           ran = 'no'
           ended.throwIfAborted()
         }
-        if (requests.isDown) await requests.probe(ended)
+        deadline.receivedAt = undefined
+        if (requests.isDown) await requests.probe(ended, true)
+        if (isStream) await requests.checkStreams(ended)
         ran = 'unknown'
         const all = { 'content-type': type, ...headers(), ...retryHeaders }
-        const response = await requests.send(target, { method: 'POST', body, headers: all, signal: ended, ...STREAMED })
-        return await replyOf(response, ended, controller)
+        const init = { method: 'POST', body, headers: all, signal: ended, ...STREAMED }
+        return await replyOf(await deadline.whileSending(() => requests.send(target, init)), ended, deadline)
       } catch (thrown) {
         const error = thrown as CallError
         const pause = retryDelayOf(error, tries, Math.random())
         if (error.ran === 'no') ran = before
-        if (pause === undefined || pause > remainingMs() || body instanceof ReadableStream) {
+        if (pause === undefined || pause > deadline.remainingMs || isStream) {
           // the error describes only the last attempt: an earlier one may have run, or none may have been sent
           throw error.status === undefined || error.ran === 'yes' ? error : Object.assign(error, { ran })
         }
@@ -102,20 +101,21 @@ export async function call(
     }
   } catch (error) {
     if (signal?.aborted) throw failure('aborted', `${path}: its signal was aborted`, ran)
-    throw controller.signal.aborted ? failure('expired', `${path} has not answered within ${deadline} ms`, ran) : error
+    if (controller.signal.aborted) throw failure('expired', `${path} has not answered within ${deadline.ms} ms`, ran)
+    throw error
   } finally {
-    clearTimeout(deadlineTimer)
+    deadline.clear()
   }
 }
-/** `fetch` needs this option to accept a stream as body. */
-const STREAMED = { duplex: 'half' } as const
+
+const sizeOf = (body: CallBody[0]): number => (body instanceof Blob ? body.size : (body as string | Uint8Array).length)
 
 /** Returns the ms to wait before retrying a failed call, or undefined if it must not be retried. `jitter` is 0 to 1. */
 export function retryDelayOf(error: CallError, tries: number, jitter: number): number | undefined {
   const { code, status, ran, retryAfter = 0 } = error
   if (status === 401 && tries === 0) return 0 // retry with fresh headers
   // `behind` means that the replica lags the client's session token; the token is then reset, so a retry can succeed
-  const isTransient = status === 503 || status === 429 || code === 'behind'
+  const isTransient = status === 503 || status === 429 || code === 'behind' || code === 'dismissed'
   if (code !== 'unreachable' && !(ran === 'no' && isTransient)) return undefined
   const ms = backoffMs(BASE_RETRY_DELAY_MS, tries)
   return Math.max(retryAfter * 1_000, ms) + jitter * ms
@@ -123,20 +123,38 @@ export function retryDelayOf(error: CallError, tries: number, jitter: number): n
 /** The first retry delay. It doubles with each attempt. */
 const BASE_RETRY_DELAY_MS = 50
 
-/** Decodes the reply in a response. `signal` is the signal of the request, and `request` aborts the request. */
-async function replyOf(response: Response, signal: AbortSignal, request: AbortController): Promise<unknown> {
+/** Decodes the reply in a response. `signal` is the signal of the request. */
+async function replyOf(response: Response, signal: AbortSignal, deadline: Deadline): Promise<unknown> {
   const type = response.headers.get('content-type')
   try {
     if (type === 'text/event-stream') {
-      const values = valuesOf(response, signal, request)
+      const values = valuesOf(response, signal, deadline.controller)
       await values.next() // start the generator, or an early `return` would skip its `finally`
       return values
     }
-    if (type === 'application/octet-stream') return new Uint8Array(await response.arrayBuffer())
-    return response.status === 200 ? fromJson(await response.text()) : undefined
+    if (response.status !== 200) return undefined
+    const bytes = await bytesOf(response, deadline)
+    return type === 'application/octet-stream' ? bytes : fromJson(new TextDecoder().decode(bytes))
   } catch {
     throw cutOff()
   }
+}
+/** Reads a body, and shows its progress to the deadline. */
+async function bytesOf({ body }: Response, deadline: Deadline): Promise<Uint8Array> {
+  const reader = body?.getReader()
+  const chunks: Uint8Array[] = []
+  let [length, receivedAt] = [0, 0]
+  deadline.receivedAt = () => receivedAt
+  for (;;) {
+    receivedAt = performance.now()
+    const chunk = (await reader?.read())?.value as Uint8Array | undefined
+    if (chunk === undefined) break
+    chunks.push(chunk)
+    length += chunk.length
+  }
+  const bytes = new Uint8Array(length)
+  for (const chunk of chunks.reverse()) bytes.set(chunk, (length -= chunk.length))
+  return bytes
 }
 
 /** Yields one placeholder, then the values of a streamed reply. Leaving the loop, or aborting, ends the request. */

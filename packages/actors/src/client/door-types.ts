@@ -28,7 +28,7 @@ export type FeedState = 'open' | 'waiting' | 'refused'
 
 /** The options of `remote.with(…)`, for its calls and feeds. */
 export interface CallOptions {
-  /** How long to wait for a reply, in ms. @default 5,000 */
+  /** How long to wait for a reply, in ms. @default 5,000, plus the time that a large request or reply takes to transfer */
   deadline?: number
   /**
    * Calls of one handler with this key run once: within 7 days for a persistent actor, and 5 minutes for any other.

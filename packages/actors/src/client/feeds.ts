@@ -221,6 +221,7 @@ export class Feeds {
         calls.end(event?.reason)
       }
       let timer = setTimeout(close, HANDSHAKE_TIMEOUT_MS)
+      let parts = ''
       replaced.addEventListener('abort', () => calls.drain(close))
       socket.onclose = socket.onerror = close
       socket.onopen = () => {
@@ -237,9 +238,16 @@ export class Feeds {
         this.#socketFailures = 0
         clearTimeout(timer)
         timer = setTimeout(close, IDLE_TIMEOUT_MS)
-        const message = fromJson(String(data)) as FeedMessageWire
+        let text = String(data)
+        if (text[0] !== '{') {
+          calls.partAt = performance.now()
+          parts += text.slice(1)
+          if (text[0] === '+') return
+          ;[text, parts] = [parts, '']
+        }
+        const message = fromJson(text) as FeedMessageWire
         calls.receive(message)
-        if (!replaced.aborted) this.#receive(String(data), message)
+        if (!replaced.aborted) this.#receive(text, message)
       }
     })
   }
@@ -247,7 +255,7 @@ export class Feeds {
     // uses the `send` captured now: a socket that opens later requests all feeds itself
     const ask = (headers: Record<string, string>): void => {
       for (const feed of feeds)
-        if (this.#feeds.has(feed.of)) send!({ ...subscriptionOf(feed, headers), line: this.#connectionId })
+        if (this.#feeds.has(feed.of)) send!({ ...subscriptionOf(feed, headers), line: this.#connectionId, parts: true })
     }
     this.#requests.headers().then(ask, (error: CallError) => this.#interrupt(feeds, error))
   }
@@ -259,6 +267,7 @@ export class Feeds {
     if (event === 'again') {
       const from = Number(data) && (this.#connection!.retryAt ??= performance.now() + Math.random() * Number(data))
       for (const feed of feeds) feed.from = Math.min(feed.from, from)
+      if (from) this.#requests.isDown = true // the gateway is closing
       if (of === undefined) this.#close() // the connection is ending
       return this.#schedule()
     }

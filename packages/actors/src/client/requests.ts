@@ -7,8 +7,9 @@
 // - A response from an available actor carries a session token. The next request to that actor sends it back, so that
 //   no later response shows older state.
 // - Responses may arrive out of order, so a new token replaces only the token that its own request sent.
+import type { Deadline } from './deadline.ts'
 import type { FeedState, Problem } from './door-types.ts'
-import { type CallError, failure, failureOf } from './failure.ts'
+import { type CallError, cutOff, failure, failureOf } from './failure.ts'
 import { NOT_RUN, type SocketCalls } from './socket-calls.ts'
 import { fromJson } from './value.ts'
 
@@ -54,6 +55,8 @@ export interface PlainRequestInit extends RequestInit {
 
 /** The URL path at which all subscriptions of a client share one connection. */
 export const ALL_FEEDS = '/all.feeds'
+/** `fetch` needs this option to accept a stream as body. */
+export const STREAMED = { duplex: 'half' } as const
 /** The error code for each HTTP status with which a proxy, rather than the gateway, may refuse a request. */
 const CODES: Record<number, string> = {
   401: 'unauthorized',
@@ -84,7 +87,7 @@ export class Requests {
    * The session tokens (the state versions that this client has seen, for monotonic reads), by the actor's URL path.
    */
   readonly #sessions = new Map<string, string>()
-  /** True if the last request got no response, or a 503. */
+  /** True if the last request got no response, a 503, or the response of a gateway that is closing. */
   isDown = false
   /** True if this client can use a WebSocket, and no response has shown that the gateway accepts none. */
   sockets: boolean
@@ -96,6 +99,8 @@ export class Requests {
   socketCalls?: () => SocketCalls | undefined
   /** How often the caller has changed. */
   logins = 0
+  /** False in a browser, until a request with a stream as its body has reached the gateway. */
+  #sendsStreams = !('location' in globalThis)
 
   constructor(to: string | URL | LocalGateway, options: ClientOptions) {
     const local = typeof to === 'object' && 'fetch' in to ? to : undefined
@@ -126,11 +131,15 @@ export class Requests {
     const customHeaders = await this.headers()
     const [session, onSession] = this.#sessionOf(path)
     const all = { ...init.headers, ...session, ...customHeaders }
-    const response = await this.#fetch(this.url + path, { ...init, headers: all }).catch(() => {
-      init.signal?.throwIfAborted()
-      this.isDown = true
-      throw failure('unreachable', `there is no answer from ${this.url}`)
-    })
+    const response = await this.#fetch(this.url + path, { ...init, headers: all }).catch(
+      (error: { cause?: { code?: string } } | undefined) => {
+        init.signal?.throwIfAborted()
+        this.isDown = true
+        // a browser does not say why a request has failed
+        const wasRefused = this.#usesGlobalFetch && error?.cause?.code === 'ECONNREFUSED'
+        throw failure('unreachable', `there is no answer from ${this.url}`, wasRefused ? 'no' : 'unknown')
+      },
+    )
     init.signal?.throwIfAborted() // `fetch` checks the signal, but a local gateway may not
     const { headers, status } = response
     const before = this.#caller
@@ -148,13 +157,13 @@ export class Requests {
       response.body?.cancel().catch(() => {})
       throw error
     }
-    this.isDown = status === 503
+    this.isDown = status === 503 || headers.has('troupe-closing')
     this.offered(offer)
     this.sockets = fitsSocket(customHeaders) && this.#usesGlobalFetch && headers.get('troupe-feeds') === 'websocket'
     const token = headers.get(SESSION_HEADER)
     if (token !== null) onSession(token)
     if (response.ok) return response
-    const text = await response.text()
+    const text = await response.text().catch(() => Promise.reject(cutOff()))
     // any other body is a Response with which the application's `identify` has refused the caller
     const isProblem = headers.get('content-type') === 'application/problem+json'
     throw isProblem
@@ -168,14 +177,21 @@ export class Requests {
   }
 
   /** Makes a call on the open WebSocket, and resolves with its reply or NOT_RUN. Rejects like `send`. */
-  async callBySocket(path: string, args: string, callHeaders: object, signal: AbortSignal): Promise<unknown> {
+  async callBySocket(
+    path: string,
+    args: string,
+    callHeaders: object,
+    signal: AbortSignal,
+    deadline: Deadline,
+  ): Promise<unknown> {
     const customHeaders = await this.headers()
     const calls = this.socketCalls?.()
     if (!calls || !fitsSocket(customHeaders)) return NOT_RUN
     const [session, onSession] = this.#sessionOf(path)
     const headers = { ...callHeaders, ...session, ...customHeaders }
     const caller = this.#caller === 'refused' ? undefined : this.#caller
-    return calls.call({ path, headers, caller }, args, signal, onSession)
+    deadline.receivedAt = () => calls.partAt
+    return deadline.whileSending(() => calls.call({ path, headers, caller }, args, signal, onSession))
   }
 
   /** Returns the session header of a request, and the function that records the token of its response. */
@@ -193,15 +209,35 @@ export class Requests {
 
   /**
    * Sends a request without side effects. Resolves with true if a gateway has identified the caller, and with false on
-   * an error status. Rejects if the server is unreachable.
+   * an error status. Rejects if the server is unreachable, and with `mustBeUp` also after a 503.
    */
-  async probe(signal: AbortSignal): Promise<boolean> {
+  async probe(signal: AbortSignal, mustBeUp = false): Promise<boolean> {
     try {
       await this.send(ALL_FEEDS, { headers: {}, signal })
       return true
     } catch (error) {
-      if ((error as CallError).status) return false
+      if ((error as CallError).status && !(mustBeUp && this.isDown)) return false
       throw error
+    }
+  }
+  /**
+   * Rejects unless a request can have a stream as its body. Chromium needs HTTP/2 for that, and fails as if the network
+   * were down. Firefox sends the stream's name instead. So this tries an empty list of feeds.
+   */
+  async checkStreams(signal: AbortSignal): Promise<void> {
+    if (this.#sendsStreams) return
+    const init = { method: 'POST', headers: {}, body: new Blob(['[]']).stream(), signal, ...STREAMED }
+    try {
+      await (await this.send(`${ALL_FEEDS}?`, init)).text()
+      this.#sendsStreams = true
+    } catch (error) {
+      if ((error as CallError).status > 400) throw error
+      await this.probe(signal)
+      throw failure(
+        'invalid-call',
+        'this browser cannot upload a stream here, as that needs HTTP/2; pass a Blob or a File',
+        'no',
+      )
     }
   }
 

@@ -25,6 +25,8 @@ interface CallMessage {
 const CUT: CallMessage = { event: 'cut' }
 
 export class SocketCalls {
+  /** When a part of a long message has last come, by `performance.now()`. A reply may be in it, or behind it. */
+  partAt: number = -Infinity
   /** Returns false if the socket is closing. */
   readonly #send: (text: string) => boolean
   readonly #onStale: () => void

@@ -2,12 +2,14 @@
 //
 // Invariant: a stream is read no faster than the caller takes it, and ends when the caller disconnects.
 import type { ServerResponse } from 'node:http'
-import { STALL_TIMEOUT_MS } from './feeds/event-sink.ts'
+import { PIECE_CHARS, piecesOf, STALL_TIMEOUT_MS } from './feeds/event-sink.ts'
 import { closeIfBodyPending, discardHttp2Body } from './calls/unread-body.ts'
 
 interface Stream extends AsyncIterable<string | Uint8Array> {
   /** Set by the writer. The stream calls it to close the connection of a reader that does not read. */
   onCut?: (() => void) | undefined
+  /** Called by the writer when the reader has taken a piece of a long chunk. */
+  noteProgress?(): void
 }
 
 export interface HttpAnswer {
@@ -55,7 +57,7 @@ function writeOrThrow(answer: HttpAnswer, to: ServerResponse): void {
   to.end(req.method === 'HEAD' ? undefined : body)
 }
 async function pipeStream(body: Stream, to: ServerResponse): Promise<void> {
-  const chunks = body[Symbol.asyncIterator]()
+  const chunks = inPieces(body)
   let resume: (() => void) | undefined
   // one listener for all waits: compression middleware passes `on` to its own stream, where a `once` would leak
   to.on('drain', () => resume?.())
@@ -75,6 +77,23 @@ async function pipeStream(body: Stream, to: ServerResponse): Promise<void> {
     setTimeout(() => to.writableFinished || to.destroy(), STALL_TIMEOUT_MS).unref()
   } catch {
     to.destroy() // so the client can tell that the body is incomplete
+  }
+}
+/** Iterates over a stream with its long texts in pieces, so that a slow reader's progress shows. */
+function inPieces(body: Stream): AsyncIterator<string | Uint8Array> {
+  const chunks = body[Symbol.asyncIterator]()
+  let rest: string[] = []
+  return {
+    async next() {
+      if (rest.length > 0) body.noteProgress?.()
+      else {
+        const next = await chunks.next()
+        if (typeof next.value !== 'string' || next.value.length <= PIECE_CHARS) return next
+        rest = Array.from(piecesOf(next.value), ([piece]) => piece).reverse()
+      }
+      return { value: rest.pop()! }
+    },
+    return: async () => (await chunks.return?.()) ?? { done: true, value: undefined },
   }
 }
 /** Ends a body that will not be sent, so that the producer of a stream stops. */
@@ -98,7 +117,7 @@ export function responseOf({ status, headers, cookies, body }: HttpAnswer, disco
   return response
 }
 function readable(body: Stream, disconnected: AbortSignal): ReadableStream<Uint8Array> {
-  const chunks = body[Symbol.asyncIterator]()
+  const chunks = inPieces(body)
   const encoder = new TextEncoder()
   return new ReadableStream(
     {

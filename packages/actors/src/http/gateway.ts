@@ -12,6 +12,7 @@ import type { Duplex } from 'node:stream'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import type { IdentityKind } from '../api/identity.ts'
 import type { AnyDoor, Problem } from '../client/door-types.ts'
+import { escapeControls } from '../core/actors/keys.ts'
 import { ActorFault } from '../core/errors.ts'
 import { type FeedThread, threadOf } from '../core/feeds/thread.ts'
 import { receiver } from '../hosting/host.ts'
@@ -19,6 +20,7 @@ import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gatew
 import { answerCheck } from '../system/health/health-checks.ts'
 import type { System } from '../system/system.ts'
 import { Admission } from './access/admission.ts'
+import { type CallerTest, dismissed } from './access/dismissals.ts'
 import { answerFrom, discardBody, type HttpAnswer, responseOf, writeAnswer } from './answer.ts'
 import { Calls } from './calls/calls.ts'
 import { clientScript } from './client-script.ts'
@@ -59,7 +61,7 @@ export interface Gateway<Doors> {
    */
   openapi(): object
   /**
-   * Ends the feeds and streamed replies that these callers have at this gateway, of all actors:
+   * Ends the feeds, streamed replies and waiting calls that these callers have at this gateway, of all actors:
    * `api.dismiss(user, u => u.id === id)`. Their clients reconnect, and `identify` decides again. Call it after you
    * have revoked a session.
    */
@@ -223,8 +225,10 @@ export class OpenGateway implements ObservedGateway {
     if (request === undefined) return await this.#respond(incoming, false)
     const answer = await this.#respond(incoming, this.#mounts.isClosing(request))
     if (isBodyPending(request)) await nextTurn() // a short body has arrived by then, so its connection can be reused
+    if (!this.#isClosing(request)) return answer
     // a closing server waits for each keep-alive connection, so ask the client to close this one
-    if (request.httpVersionMajor === 1 && this.#isClosing(request)) answer.headers['connection'] = 'close'
+    if (request.httpVersionMajor === 1) answer.headers['connection'] = 'close'
+    answer.headers['troupe-closing'] = '1'
     return answer
   }
   async #respond(incoming: Incoming, isServerClosing: boolean, onRefusal = refusalAnswer): Promise<HttpAnswer> {
@@ -259,6 +263,7 @@ export class OpenGateway implements ObservedGateway {
       headers[name] = name === 'vary' && name in headers ? `${headers[name]}, ${cors[name]}` : cors[name]!
     }
     headers['troupe-offer'] = this.offer
+    if (this.#admission.isClosing) headers['troupe-closing'] = '1'
     if (incoming.callerTag !== undefined) headers['troupe-caller'] = incoming.callerTag
     if (this.#upgrades?.isReady === true) headers['troupe-feeds'] = 'websocket'
     return answer
@@ -291,7 +296,7 @@ export class OpenGateway implements ObservedGateway {
   }
   #log(level: string, text: string, error: unknown): void {
     const core = this.#core
-    core.emit('log', { actor: 'gateway', level, text, data: core.failures.portable(error) })
+    core.emit('log', { actor: 'gateway', level, text: escapeControls(text), data: core.failures.portable(error) })
   }
   /** Returns the address by which the limits know a request's caller. */
   addressOf(incoming: Incoming): string | undefined {
@@ -316,9 +321,18 @@ export class OpenGateway implements ObservedGateway {
     if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
     const request = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
     if (request.limitKey === undefined && incoming.isLocal !== true) this.#warnOfNoAddress()
-    const answer = await this.#dispatch(incoming, request)
-    if (answer.body instanceof ReplyStream) this.#feeds.addReply(answer.body, request, incoming.isLocal === true)
-    return answer
+    try {
+      const answer = await this.#dispatch(incoming, request)
+      if (!(answer.body instanceof ReplyStream)) return answer
+      if (request.dismissals.names(request.who)) {
+        answer.body.leave()
+        throw dismissed(!request.handler!.isRead)
+      }
+      this.#feeds.addReply(answer.body, request, incoming.isLocal === true)
+      return answer
+    } finally {
+      request.dismissals.close()
+    }
   }
   /** Serves the gateway's own paths: the feeds stream, the OpenAPI document and the client script. */
   async #serveOwnPath(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer> {
@@ -367,7 +381,10 @@ export class OpenGateway implements ObservedGateway {
   }
 
   dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): void {
-    this.#feeds.dismiss(caller => caller['~identity'] === kind['~kind'] && test(caller.who as Who))
+    const isNamed: CallerTest = caller => caller['~identity'] === kind['~kind'] && test(caller.who as Who)
+    this.#admission.dismissals.add(isNamed)
+    this.#feeds.dismiss(isNamed)
+    this.#calls.dismiss(isNamed)
   }
 
   /** Starts to accept calls, also after `close`. */

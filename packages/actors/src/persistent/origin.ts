@@ -100,21 +100,22 @@ export class Origin implements RevocableTurn {
     if (work !== undefined) for (const run of work.onCommit) run()
   }
   /** Ends what the turn has started, and makes all that its work does from now on late. */
-  takeBack(): void {
+  takeBack(isUploadCut: boolean): void {
     // A callback that tells, and then lets a waiting turn fail, has probably worked for that turn.
     if (this.#awaitsSince !== undefined && this.#tracker.isStrayCallbackAfter(this.#awaitsSince))
       this.cannotUndo('unknownSender')
     this.status = 'takenBack'
     ;(this.activation.cell.context as Context | undefined)?.guard()
-    this.#undo()
+    this.#undo(isUploadCut)
   }
-  #undo(): void {
+  #undo(isUploadCut: boolean = false): void {
     const { core, cell, group } = this.activation
     const work = this.#work
     if (work === undefined) return
     work.abort?.abort(new TurnEnded('its turn was taken back', { ran: 'unknown' }))
     while (work.onRollback.length > 0) work.onRollback.pop()!()
     this.#work = undefined
+    if (isUploadCut) work.effects.delete('channel') // the retry of the upload brings its chunks again
     for (const effect of work.effects)
       core.stateChecks.warnOnce(cell, `a turn of '${group}' was rolled back, but ${REPORTS[effect]}`)
   }

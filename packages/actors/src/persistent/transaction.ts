@@ -6,6 +6,7 @@
 // - Taking it back restores the state, and ends what it has started (origin.ts). Its work can send nothing more.
 // - What other code sends while it is open, such as a socket's listener, waits with it, and outlives its rollback.
 // - Code outside turns that tells or emits gets an implicit transaction, which ends with the running microtask.
+import { wasCutOff } from '../api/takes.ts'
 import { messageOf, type TroupeError } from '../core/errors.ts'
 import { Outbox } from '../core/turns/outbox.ts'
 import type { Turn } from '../core/turns/turn.ts'
@@ -117,7 +118,7 @@ export class Transactions {
     const { changes, turn, delivery, origin, resends } = transaction
     this.open = undefined
     cell.extra!.feed?.detach(turn)
-    origin.takeBack()
+    origin.takeBack(wasCutOff(cause))
     if (delivery !== undefined) activation.inbox.failed(delivery.message, cause)
     if (changes.effects.length > 0) {
       const error = new NotStored(activation.id, `its turn was taken back: ${messageOf(cause)}`)

@@ -17,7 +17,7 @@ async function createApi(options: GatewayOptions = {}) {
   const system = await createSystem({ threads: 0 })
   onTestFinished(() => system.close())
   const room = await system.spawn(talk)
-  const open = () => door(room, { reads: ['count', 'who'], calls: ['say'], events: { said }, allow: anyone })
+  const open = () => door(room, { reads: ['count', 'who', 'rows'], calls: ['say'], events: { said }, allow: anyone })
   return { room, api: gateway(system, { talk: open(), admin: open() }, { base: '/api', ...options }) }
 }
 type Api = Awaited<ReturnType<typeof createApi>>['api']
@@ -133,6 +133,19 @@ test('a WebSocket ends within feedLifetime, so that a revoked login cannot keep 
   const { api } = await createApi({ feedLifetime: 1_000 })
   const request = await connect(await listen(createServer(api.node), api))
   expect((await once(request.socket, 'close'))[0]).toBe(1001)
+})
+
+test('an expired WebSocket finishes its streamed reply, and refuses a feed that is requested again', async () => {
+  const { api } = await createApi({ feedLifetime: 1_000 })
+  const request = await connect(await listen(createServer(api.node), api))
+  const seen: unknown[] = []
+  request.socket.on('message', (data: Buffer) => seen.push(JSON.parse(data.toString())))
+  await request({ path: '/talk/rows', args: [], credit: 1 })
+  await expect.poll(() => seen, { timeout: 20_000 }).toContainEqual({ event: 'again', data: 0 })
+  expect(await request({ path: '/talk/count' })).toMatchObject({ event: 'problem', data: { status: 401 } })
+  request.socket.send('{"of":1,"credit":9}')
+  await once(request.socket, 'close')
+  expect(seen.at(-1)).toMatchObject({ of: 1, event: 'end' })
 })
 
 test('a cookie that middleware renews comes with the handshake', async () => {

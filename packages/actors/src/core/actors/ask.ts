@@ -52,6 +52,8 @@ export interface Asker {
   deadlineAdvice?(): string
   /** Identifies the ask for a deferred reply: the asking thread, and the ask's number on that thread. */
   handle(): { thread: number; number: number }
+  /** Like `handle`, without any effect. The number is negative if the ask has none. */
+  peekHandle?(): { thread: number; number: number }
 }
 
 /** For an expired ask whose deadline may come from an outer ask of another thread. */
@@ -235,6 +237,10 @@ export class Ask extends TimerNode implements Asker {
   handle(): { thread: number; number: number } {
     if (this.number < 0 && !this.settled) this.number = this.core.asks.add(this)
     return { thread: this.core.platform.thread, number: this.settled ? this.#lateNumber : this.number }
+  }
+
+  peekHandle(): { thread: number; number: number } {
+    return { thread: this.core.platform.thread, number: this.number }
   }
 
   /** Resolves the ask. `value` must already be the asker's copy. */

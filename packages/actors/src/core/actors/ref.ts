@@ -5,6 +5,7 @@
 // - A message carries the sender, deadline and call chain of the owner's turn. A ref without an owner sends
 //   anonymously.
 // - A ref is not thenable, is compared by `id`, and allocates no closure per message.
+import type { Ask } from './ask.ts'
 import { warnOfOptions } from '../../client/option-warnings.ts'
 import type { CallKey } from './call.ts'
 import type { Address } from './address.ts'
@@ -69,6 +70,8 @@ export interface AskLimits {
   idempotencyKey?: string | undefined
   /** From a workflow's step: is shown each call under the key. It throws, or returns false to send it without the key. */
   '~admitsKey'?: (key: string, actor: string, method: string, isIdempotent: boolean) => boolean
+  /** From a gateway: is shown each ask before it leaves. */
+  '~onAsk'?: ((ask: Ask) => void) | undefined
   /** From a workflow's step. */
   '~calls'?: CallFollower
   /** From a step, which may be repeated long after: returns what accompanies the key of a call that is sent now. */

@@ -233,6 +233,7 @@ export abstract class Messaging implements RefReceiver {
     const outer = isDetached ? undefined : turn?.asker
     const nested = outer !== undefined && outer.until < ask.until ? new NestedAsk(turn as Turn, ask) : undefined
     if (limits?.signal !== undefined) ask.follow(limits.signal)
+    limits?.['~onAsk']?.(ask)
     if (isDetached) ask.detach()
     else if (owner?.loaded?.hasCancellable === true) cancellationOf(owner as Cell)?.scope.addAsk(ask)
 

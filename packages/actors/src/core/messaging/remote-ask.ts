@@ -59,6 +59,9 @@ export class RemoteAsk implements Asker {
   deadlineAdvice(): string {
     return this.chain === undefined ? '' : NESTED_DEADLINE_ADVICE
   }
+  peekHandle(): { thread: number; number: number } {
+    return { thread: this.#thread, number: this.#number }
+  }
   handle(): { thread: number; number: number } {
     return { thread: this.#thread, number: this.#number }
   }

@@ -145,7 +145,8 @@ function begin(cell: Cell, turn: Turn): void {
     const { now } = core.scheduler
     const hasWaitedLong = now - asker.startedAt > LONG_WAIT_SHARE * (asker.until - asker.startedAt)
     if (hasWaitedLong && core.shedder.shedsQueued(cell, turn)) return
-    if (asker.settled || asker.until <= now) {
+    const isDropped = asker.startedAt < core.cancellations.earlyUntil && core.cancellations.isDropped(asker)
+    if (isDropped || asker.settled || asker.until <= now) {
       return core.undeliverable(cell.address, head, asker, 'expired', turn.argument)
     }
     if (hasWaitedLong) core.shedder.watchEnd(cell, turn)

@@ -6,6 +6,7 @@ import type { Identity, IdentityKind, Knock, Rule } from '../../api/identity.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { InvalidCall, Refusal } from '../../core/errors.ts'
 import type { OpenDoor, ExposedHandler } from '../door.ts'
+import type { DismissalWatch } from './dismissals.ts'
 import { Denied, notFound } from '../problem.ts'
 
 /** What a URL path resolves to: the door (exposed endpoint), its actor, and the handler or event. */
@@ -25,8 +26,8 @@ export interface AuthorizedRequest extends DoorRoute {
   readonly who: Identity | undefined
   /** The key under which the limits count the caller. Undefined if neither its identity nor its address is known. */
   readonly limitKey: string | undefined
-  /** When `identify` was called, by `performance.now()`. */
-  readonly identifiedAt: number
+  /** The dismissals since `identify` was called. Close it once the request has started. */
+  readonly dismissals: DismissalWatch
   readonly query: URLSearchParams | undefined
 }
 

@@ -10,6 +10,7 @@ import type { Identity } from '../../api/identity.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ActorQuota } from './actor-quota.ts'
 import { callerAddress, networkOf } from './address.ts'
+import { Dismissals, DismissalWatch } from './dismissals.ts'
 import type { OpenDoor } from '../door.ts'
 import { resolveRoute, IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
 import type { GatewayOptions } from '../gateway-options.ts'
@@ -38,11 +39,11 @@ const NOT_IN_PATH = /[\t\n\r#]/
 class IdentifiedCaller {
   /** The caller's identity, or undefined for an anonymous caller. */
   readonly identity: Identity | undefined
-  /** When `identify` was called, by `performance.now()`. */
-  readonly identifiedAt: number
+  /** The dismissals since `identify` was called. */
+  readonly dismissals: DismissalWatch
   readonly #json: string | undefined
-  constructor(identity: Identity | undefined, identifiedAt: number) {
-    this.identifiedAt = identifiedAt
+  constructor(identity: Identity | undefined, dismissals: DismissalWatch) {
+    this.dismissals = dismissals
     this.identity = identity
     this.#json = identity === undefined ? undefined : keyOf(identity)
   }
@@ -52,11 +53,12 @@ class IdentifiedCaller {
   }
 }
 export type { IdentifiedCaller }
-const ANONYMOUS = new IdentifiedCaller(undefined, Infinity)
+const ANONYMOUS = new IdentifiedCaller(undefined, new DismissalWatch({}))
 
 export class Admission {
   /** True while the gateway closes. All requests are then refused with a 503. */
   isClosing = false
+  readonly dismissals: Dismissals = new Dismissals()
   readonly #doors: ReadonlyMap<string, OpenDoor>
   readonly #options: GatewayOptions
   readonly #base: string
@@ -109,7 +111,7 @@ export class Admission {
     const { identify } = this.#options
     if (identify === undefined) return ANONYMOUS
     const request = incoming.request()
-    const askedAt = performance.now()
+    const dismissals = this.dismissals.watch()
     const address = (): string | undefined => this.addressOf(incoming)
     let who: Identity | Response | undefined
     try {
@@ -125,7 +127,7 @@ export class Admission {
       throw new Denied(401, 'unauthorized', 'the server could not find out who calls', { retryAfter: 1 })
     }
     if (who instanceof Response) throw new IdentifyRefusal(who)
-    const caller = new IdentifiedCaller(who ?? undefined, askedAt)
+    const caller = new IdentifiedCaller(who ?? undefined, dismissals)
     incoming.callerTag = hash('sha256', caller.json ?? '', 'base64url').slice(0, 12)
     if ((incoming.expectedCallerTag ?? incoming.callerTag) !== incoming.callerTag)
       throw new Denied(401, 'unauthorized', 'the caller has changed')
@@ -149,7 +151,18 @@ export class Admission {
         await this.#quota.admit(ref)
       }
       const parsed = query === undefined ? undefined : new URLSearchParams(query)
-      return { name, door, key, handler, event, ref, who, limitKey, identifiedAt: caller.identifiedAt, query: parsed }
+      return {
+        name,
+        door,
+        key,
+        handler,
+        event,
+        ref,
+        who,
+        limitKey,
+        dismissals: caller.dismissals.copy(),
+        query: parsed,
+      }
     } catch (error) {
       throw notRun(error)
     }

@@ -8,7 +8,7 @@ import { Denied } from '../problem.ts'
 
 /** Matches the names of this machine, with or without a port. */
 export const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/i
-const EXPOSED_HEADERS = 'etag, retry-after, troupe-caller, troupe-feeds, troupe-offer, troupe-session'
+const EXPOSED_HEADERS = 'etag, retry-after, troupe-caller, troupe-closing, troupe-feeds, troupe-offer, troupe-session'
 
 /** Returns true if the text is an origin as browsers send it. Apps have their own schemes: `capacitor://localhost`. */
 export function isOrigin(text: string): boolean {

@@ -5,15 +5,17 @@ import { isUtf8 } from 'node:buffer'
 import { createHash, hash } from 'node:crypto'
 import type { Problem } from '../../client/door-types.ts'
 import { MAX_DEPTH, fromJson } from '../../client/value.ts'
-import type { Issue, Schema } from '../../api/takes.ts'
+import type { Issue, Schema, Validated } from '../../api/takes.ts'
 import { chosenSchema, keysOfIssue, rawIn } from '../../api/takes.ts'
 import type { System } from '../../system/system.ts'
 import { withSizeLimit, concatChunks, withIdleTimeout, unsupportedType } from './body.ts'
+import { Fields } from './fields.ts'
 import { type Form, readForm } from './form.ts'
 import type { Incoming } from '../incoming.ts'
 import { fromMsgpack } from '../msgpack.ts'
 import { Denied, notRun } from '../problem.ts'
 import { Upload } from './upload.ts'
+import { keyOf } from '../values.ts'
 
 const FORM = 'multipart/form-data'
 const BYTES = 'application/octet-stream'
@@ -25,13 +27,11 @@ export interface CallInput {
   /** A hash of the body, if one was requested. For a streamed upload, it is set once the file is complete. */
   readonly digest: { value: string | undefined }
   /** Validates the arguments, and starts a streamed upload. Rejects with Denied. */
-  arguments(system: System): Promise<Arguments>
+  arguments(system: System): Promise<readonly unknown[]>
+  /** The streamed upload, once `arguments` has started it. */
+  upload?: Upload
   /** For a call that does not run: reads the rest, so that `digest` is known. Rejects with Denied. */
   skip(): Promise<void>
-}
-interface Arguments {
-  readonly args: readonly unknown[]
-  readonly upload: Upload | undefined
 }
 
 /** Parses the arguments of a read-only handler from the query of a GET request. Rejects with Denied. */
@@ -71,12 +71,19 @@ export async function readInput(
   const { file, fields }: Form =
     type === FORM
       ? await readForm(incoming, raw.max, maxBytes)
-      : { file: withSizeLimit(withIdleTimeout(incoming.body), raw.max), fields: others === undefined ? {} : { others } }
+      : {
+          file: withSizeLimit(withIdleTimeout(incoming.body), raw.max),
+          fields: others === undefined ? [] : [['others', others]],
+        }
   const digest: CallInput['digest'] = { value: undefined }
   const pieces = needsDigest ? withDigest(file, fields, digest) : file
   // the fields of a form are the second argument, if the handler takes one
-  const rest = (): readonly unknown[] => (type === FORM && schemas!.length > 1 ? [{ ...fields }] : queryArgs)
-  if (raw['~raw'] === 'chunks') return streamedInput(pieces, rest().toSpliced(fileAt, 0, pieces), schemas!, digest)
+  const takesFields = type === FORM && schemas!.length > 1
+  const rest = (): readonly unknown[] => (takesFields ? [new Fields(fields)] : queryArgs)
+  if (raw['~raw'] === 'chunks') {
+    const checked = takesFields ? refusingLateFields(pieces, fields, fields.length, schemas![1]!) : pieces
+    return streamedInput(checked, rest().toSpliced(fileAt, 0, checked), schemas!, digest)
+  }
   const bytes = new Uint8Array(await concatChunks(pieces))
   return completeInput(rest().toSpliced(fileAt, 0, bytes), schemas, digest.value)
 }
@@ -102,7 +109,7 @@ function completeInput(
 ): CallInput {
   return {
     digest: { value: digest },
-    arguments: () => validateArguments(args, schemas).then(values => ({ args: values, upload: undefined })),
+    arguments: () => validateArguments(args, schemas),
     skip: async () => {},
   }
 }
@@ -120,13 +127,31 @@ function streamedInput(
     digest,
     async arguments(system) {
       const values = await validateArguments(args, schemas)
-      const upload = new Upload(system, pieces)
-      return { args: values.map(value => (value === pieces ? upload.receiver : value)), upload }
+      const upload = (this.upload = new Upload(system, pieces))
+      return values.map(value => (value === pieces ? upload.receiver : value))
     },
     async skip() {
       for await (const _ of pieces);
     },
   }
+}
+/** Passes a form's file on. Fails it if the schema takes a field after the first `given`, which the handler lacks. */
+async function* refusingLateFields(
+  file: AsyncIterable<Uint8Array>,
+  fields: Form['fields'],
+  given: number,
+  schema: Schema,
+): AsyncGenerator<Uint8Array> {
+  yield* file
+  if (fields.length === given) return
+  const [early, all] = [
+    await new Fields(fields.slice(0, given)).validate(schema),
+    await new Fields(fields).validate(schema),
+  ]
+  const valueIn = (result: Validated<unknown>, name: string): string =>
+    keyOf(result.issues?.find(issue => keysOfIssue(issue)[0] === name)?.message ?? Object(Object(result).value)[name])
+  const [late] = fields.slice(given).find(([name]) => valueIn(early, name) !== valueIn(all, name)) ?? []
+  if (late !== undefined) throw new Denied(422, 'invalid-arguments', `the field '${late}' must come before the file`)
 }
 /**
  * Passes an upload's chunks on, and hashes the file and the fields, to recognize a retry of the same call. The
@@ -142,14 +167,18 @@ async function* withDigest(
     sum.update(piece)
     yield piece
   }
-  digest.value = sum.update(JSON.stringify(fields)).digest('base64url').slice(0, DIGEST_LENGTH)
+  digest.value = sum
+    .update(JSON.stringify(new Fields(fields).toObject()))
+    .digest('base64url')
+    .slice(0, DIGEST_LENGTH)
 }
 function parseQuery(query: URLSearchParams | undefined): readonly unknown[] {
   if (query === undefined) return []
-  const args = query.get('args')
-  if (args !== null) return asList(decodeOrDeny(() => fromJson(args, MAX_DEPTH)))
+  const [args, ...more] = query.getAll('args')
+  if (more.some(other => other !== args)) throw new Denied(400, 'bad-request', 'the query has args more than once')
+  if (args !== undefined) return asList(decodeOrDeny(() => fromJson(args, MAX_DEPTH)))
   const fields = [...query].filter(([name]) => name !== 'tell')
-  return fields.length === 0 ? [] : [Object.fromEntries(fields)]
+  return fields.length === 0 ? [] : [new Fields(fields)]
 }
 function mediaTypeOf(incoming: Incoming): string {
   const header = incoming.header('content-type') ?? ''
@@ -189,14 +218,15 @@ async function validateArguments(
   args: readonly unknown[],
   schemas: readonly Schema[] | undefined,
 ): Promise<readonly unknown[]> {
-  if (schemas === undefined) return args
+  if (schemas === undefined) return args.map(arg => (arg instanceof Fields ? arg.toObject() : arg))
   if (args.length > schemas.length)
     throw new Denied(422, 'invalid-arguments', `this handler takes ${schemas.length} arguments, and not ${args.length}`)
   const issues: NonNullable<Problem['issues']>[number][] = []
   const values: unknown[] = []
   for (const [at, schema] of schemas.entries()) {
     try {
-      const validated = chosenSchema(schema, values)['~standard'].validate(args[at])
+      const [arg, chosen] = [args[at], chosenSchema(schema, values)]
+      const validated = arg instanceof Fields ? arg.validate(chosen) : chosen['~standard'].validate(arg)
       const result = validated instanceof Promise ? await validated : validated
       if (result.issues === undefined) values.push(result.value)
       else for (const issue of result.issues) issues.push({ message: issue.message, path: pathOf(at, issue) })

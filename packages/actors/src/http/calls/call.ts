@@ -2,7 +2,7 @@
 //
 // Invariant: if `takes` has a schema for the reply, callers get only the output of that schema.
 import { createHash } from 'node:crypto'
-import { hasToJson } from '../../client/value.ts'
+import { fromJson, hasToJson } from '../../client/value.ts'
 import type { CallKey } from '../../core/actors/call.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef, AskLimits } from '../../core/actors/ref.ts'
@@ -10,7 +10,7 @@ import { traitsOf } from '../../core/behaviors/traits.ts'
 import type { HttpAnswer } from '../answer.ts'
 import type { ExposedHandler } from '../door.ts'
 import type { Incoming } from '../incoming.ts'
-import { toMsgpack } from '../msgpack.ts'
+import { fromMsgpack, toMsgpack } from '../msgpack.ts'
 import { validateReply } from './reply-schema.ts'
 import { discardReply, isReceiver, streamedReply } from './streamed-reply.ts'
 import { jsonOf } from '../values.ts'
@@ -67,6 +67,17 @@ export function answerOf(incoming: Incoming, reply: unknown, problem: (error: un
   if (reply instanceof Uint8Array && !hasToJson(reply) && !accept.includes('application/json'))
     return bodyAnswer(incoming, 'application/octet-stream', reply)
   return bodyAnswer(incoming, 'application/json', jsonOf(reply, 'reply'))
+}
+
+/** Encodes the kept answer of a call for its repeat, which may accept another format. */
+export function reencode(incoming: Incoming, answer: HttpAnswer): HttpAnswer {
+  const { status, headers, body } = answer
+  const isMsgpack = headers['content-type'] === 'application/msgpack'
+  if (status !== 200 || (isMsgpack && incoming.header('accept')?.includes('application/msgpack') === true))
+    return answer
+  const reply = isMsgpack ? fromMsgpack(body as Uint8Array) : typeof body === 'string' ? fromJson(body) : body
+  const encoded = answerOf(incoming, reply, String)
+  return { ...encoded, headers: { ...headers, ...encoded.headers } }
 }
 
 function bodyAnswer(incoming: Incoming, type: string, content: string | Uint8Array): HttpAnswer {

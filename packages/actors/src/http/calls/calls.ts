@@ -3,16 +3,20 @@
 // Invariants:
 // - A call counts as waiting from its start to its response.
 // - A streamed upload is abandoned when its call fails.
+// - A call whose body is incomplete leaves no answer for its retries, and is never confirmed as a tell.
 import { hash } from 'node:crypto'
 import type { Problem } from '../../client/door-types.ts'
 import type { CallKey } from '../../core/actors/call.ts'
+import { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import { Refusal, TroupeError } from '../../core/errors.ts'
 import { receiver } from '../../hosting/host.ts'
 import { inTrace } from '../../hosting/in-trace.ts'
 import type { System } from '../../system/system.ts'
 import type { HttpAnswer } from '../answer.ts'
 import { type CallInput, readInput } from './arguments.ts'
-import { answerOf, askInSession, requestedTimeoutOf } from './call.ts'
+import { answerOf, askInSession, reencode, requestedTimeoutOf } from './call.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
+import { type CallerTest, dismissed } from '../access/dismissals.ts'
 import { protocolOf } from '../door.ts'
 import { asDenied, type CallOutcome, Idempotency, isRandomKey } from './idempotency.ts'
 import type { Incoming } from '../incoming.ts'
@@ -20,6 +24,7 @@ import { CallKeys } from './keys.ts'
 import { HangUps, MIN_WAITING_CALLS, type WatchedCall } from '../access/hang-ups.ts'
 import type { Limiter } from '../access/limits.ts'
 import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
+import { RunningCall } from './running-call.ts'
 import { deliver } from './tell.ts'
 import type { GatewayThread } from '../thread.ts'
 import { jsonOf, keyOf } from '../values.ts'
@@ -42,6 +47,8 @@ export class Calls {
   readonly #idempotency: Idempotency
   readonly #keys: CallKeys
   readonly #hangUps: HangUps
+  /** The calls of identified callers that actors have yet to answer. */
+  readonly #running = new Set<RunningCall>()
 
   /** `problem` converts an error into the document that a caller may see. */
   constructor(system: System, limiter: Limiter, problem: (error: unknown) => Problem) {
@@ -56,14 +63,20 @@ export class Calls {
   }
 
   async answer(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
-    const { schemas, isRead } = request.handler!
     // a read is safe to repeat, so its Idempotency-Key is ignored
-    const key = isRead ? undefined : incoming.header('idempotency-key') || undefined
-    const input = await readInput(incoming, request.query, schemas, this.#limiter.limits.body, key !== undefined)
-    return await (key === undefined ? this.#call(incoming, request, input) : this.#once(incoming, request, input, key))
+    const key = request.handler!.isRead ? undefined : incoming.header('idempotency-key') || undefined
+    if (key !== undefined) return await this.#once(incoming, request, key)
+    return await this.#call(incoming, request, await this.#read(incoming, request, false))
+  }
+  dismiss(test: CallerTest): void {
+    for (const call of this.#running) if (!call.isDismissed && test(call.request.who!)) call.dismiss()
   }
 
-  #once(incoming: Incoming, request: AuthorizedRequest, input: CallInput, key: string): Promise<HttpAnswer> {
+  #read(incoming: Incoming, { query, handler }: AuthorizedRequest, needsDigest: boolean): Promise<CallInput> {
+    return readInput(incoming, query, handler!.schemas, this.#limiter.limits.body, needsDigest)
+  }
+
+  async #once(incoming: Incoming, request: AuthorizedRequest, key: string): Promise<HttpAnswer> {
     const { ref, who, limitKey } = request
     const { name } = request.handler!
     const isIdempotent = protocolOf(ref).idempotent.has(name)
@@ -74,29 +87,40 @@ export class Calls {
     // if the Idempotency-Key is scoped by the caller's IP address, the first attempt may have had another scope, so
     // treat the time since that attempt as unknown ('1')
     const age = reportedAge !== undefined && address !== undefined ? '1' : reportedAge
+    // an actor that deduplicates has the reply to a tell, so an ask that repeats one must reach it
+    const isApart = isTell && ref instanceof RoutedRef && ref.remembers
+    const id = hash('sha256', keyOf([request.name, request.key, who, name, isApart, key, address]), 'base64url')
+    if (reportedAge === undefined) this.#idempotency.expect(id)
+    const input = await this.#read(incoming, request, true)
     const callKey = this.#keys.of(ref, scope, isIdempotent ? undefined : age, input.digest.value)
     const run = async (mayHaveRun: boolean): Promise<CallOutcome> => {
       const isKnownOnly = callKey !== undefined && mayHaveRun && !isIdempotent
       try {
         const answer = await this.#call(incoming, request, input, isKnownOnly ? { ...callKey, age: Infinity } : callKey)
-        return { answer, isFinal: true, hasRun: true }
+        return input.upload?.failure
+          ? { answer, isFinal: false, isIncomplete: true }
+          : { answer, isFinal: true, hasRun: true }
       } catch (error) {
         const problem = this.#problem(callKey === undefined ? error : asDenied(error))
+        // a handler may refuse a file without reading it, and that is an answer
+        const isRefused = error instanceof Refusal && error.ran === 'yes'
+        const isInterrupted = input.upload?.isComplete === false && !isRefused && problem.ran !== 'no' && !isKnownOnly
+        if (isInterrupted || input.upload?.failure !== undefined)
+          return { answer: problemAnswer(problem), isFinal: false, isIncomplete: true }
         // an unknown outcome is not cached if the actor deduplicates calls, because a retry may learn the real one
         const isFinal = problem.ran === 'yes' || (problem.ran === 'unknown' && callKey === undefined)
         return { answer: problemAnswer(problem), isFinal, hasRun: problem.ran === 'yes' }
       }
     }
-    // an actor that deduplicates has the reply to a tell, so an ask that repeats one must reach it
-    const isApart = isTell && callKey !== undefined
-    const id = hash('sha256', keyOf([request.name, request.key, who, name, isApart, key, address]), 'base64url')
     const isSafe = isIdempotent || callKey !== undefined
-    return this.#idempotency.once({ id, input, isTell, isRepeat: reportedAge !== undefined, isSafe, run })
+    const adapt = (answer: HttpAnswer): HttpAnswer => reencode(incoming, answer)
+    return await this.#idempotency.once({ id, input, isTell, isRepeat: reportedAge !== undefined, isSafe, run, adapt })
   }
 
   async #call(incoming: Incoming, request: AuthorizedRequest, input: CallInput, key?: CallKey): Promise<HttpAnswer> {
     const { ref, handler, who, query } = request
-    const { args, upload } = await input.arguments(this.#system)
+    const args = await input.arguments(this.#system)
+    const { upload } = input
     const trace = (name: string): string | undefined => incoming.header(name)
     const maxWait = Math.max(handler!.deadlineMs ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
     const deadline = requestedTimeoutOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
@@ -109,11 +133,16 @@ export class Calls {
     const done = this.#limiter.countWaiting()
     let watched: WatchedCall | undefined
     let failure: unknown
+    const running = who === undefined ? undefined : new RunningCall(this.#core, request, upload)
     try {
+      if (request.dismissals.names(who)) throw dismissed(false)
+      if (running !== undefined) this.#running.add(running)
       if (query?.has('tell') === true) {
         await inTrace(this.#system, trace, () =>
-          deliver(this.#core, request, { args, key, upload: upload?.done, timeoutMs: deadline }),
+          deliver(this.#core, request, { args, key, upload: upload?.done, timeoutMs: deadline, onAsk: running?.onAsk }),
         )
+        if (upload?.failure !== undefined) throw upload.failure
+        if (running?.isDismissed === true && upload?.isComplete === false) throw dismissed(false)
         upload?.abandonSoon()
         return { status: 202, headers: {} }
       }
@@ -121,7 +150,7 @@ export class Calls {
       // a caller that states its timeout is served within it
       if (isBusy && upload === undefined && incoming.header('prefer') === undefined)
         watched = this.#hangUps.watch(`${request.name} ${handler!.name} ${request.limitKey}`, incoming, deadline)
-      const limits = { deadline: watched?.deadlineMs ?? deadline, signal, caller: who }
+      const limits = { deadline: watched?.deadlineMs ?? deadline, signal, caller: who, '~onAsk': running?.onAsk }
       const before = incoming.header(SESSION_HEADER)
       const { reply, seen } = await inTrace(this.#system, trace, () =>
         askInSession(ref, handler!, args, limits, { before, key }),
@@ -133,8 +162,11 @@ export class Calls {
     } catch (error) {
       upload?.abandon()
       failure = error
-      throw error
+      const hasNoEffect = handler!.isRead || (error instanceof TroupeError && error.ran === 'no')
+      if (running?.isDismissed === true && hasNoEffect) throw dismissed(false)
+      throw error instanceof Refusal && upload?.failure?.status === 422 ? upload.failure : error
     } finally {
+      if (running !== undefined) this.#running.delete(running)
       done()
       watched?.end(failure)
     }

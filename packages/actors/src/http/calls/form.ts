@@ -5,7 +5,6 @@
 // - The file ends without an error only if the whole envelope is valid. So a truncated form never passes as complete.
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { setField } from '../../core/values/fields.ts'
 import { withSizeLimit, withIdleTimeout } from './body.ts'
 import type { Incoming } from '../incoming.ts'
 import { Denied } from '../problem.ts'
@@ -17,7 +16,7 @@ export interface Form {
    * The text fields that have arrived so far. The file's own field has the name of the file, as in a form that is sent
    * without files.
    */
-  readonly fields: Record<string, string>
+  readonly fields: readonly (readonly [name: string, value: string])[]
   readonly file: AsyncIterable<Uint8Array>
 }
 
@@ -27,7 +26,7 @@ export interface Form {
  */
 export async function readForm(incoming: Incoming, maxFileBytes: number, maxOtherBytes: number): Promise<Form> {
   const parser = await createParser(incoming.header('content-type')!, maxOtherBytes)
-  const fields: Record<string, string> = {}
+  const fields: [string, string][] = []
   const first = Promise.withResolvers<Readable>()
   let file: Readable | undefined
   let fieldBytes = 0
@@ -36,14 +35,14 @@ export async function readForm(incoming: Incoming, maxFileBytes: number, maxOthe
     fieldBytes += value.length
     if (isValueCut || fieldBytes > maxOtherBytes)
       parser.destroy(new Denied(413, 'content-too-large', `the fields have more than ${maxOtherBytes} bytes`))
-    else setField(fields, name, value)
+    else fields.push([name, value])
   })
   parser.on('file', (name, stream, filename) => {
     stream.on('error', error => parser.destroy(error))
     // a browser sends a part with an empty file name for an input in which no file was chosen
     if (filename === '') return void stream.resume()
     if (file !== undefined) return fail('the form has more than one file')
-    setField(fields, name, filename ?? '')
+    fields.push([name, filename ?? ''])
     first.resolve((file = stream))
   })
   parser.on('partsLimit', () => fail(`the form has more than ${MAX_PARTS} parts`))

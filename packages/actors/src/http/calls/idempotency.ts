@@ -3,9 +3,9 @@
 //
 // Invariants:
 // - A key belongs to one caller, one handler and one body. An ask and a tell with one key are one call.
-// - A call that has not run is forgotten, so that it can be retried.
+// - A call that has not run is forgotten, so that it can be retried. So is one whose body was cut off.
 // - No key is forgotten early. When no more keys fit, new ones are refused.
-// - A retry that is unknown here may have run at another gateway, or before a restart, so it is in doubt. Only
+// - A retry whose first attempt has not come here may have run at another gateway, or before a restart, so it is in doubt. Only
 //   replicated and persistent actors can resolve that (keys.ts).
 import { decideRepeat, KEY_REUSED, type KeyHistory } from '../../core/actors/repeat.ts'
 import { Refusal } from '../../core/errors.ts'
@@ -22,6 +22,8 @@ const MAX_ANSWERS = 10_000
  * deletions, so single evictions would be slow.
  */
 const TRIM_BATCH = 500
+/** The maximum number of calls that are known to lack a complete body. The retry of an older one is in doubt. */
+const MAX_INCOMPLETE = 10_000
 const EXPIRE_INTERVAL_MS = 100
 const MAX_ANSWER_BYTES = 32 * 2 ** 20
 /** When the cache exceeds MAX_ANSWER_BYTES, only responses above this size are evicted. The small ones always fit. */
@@ -53,6 +55,8 @@ export interface KeyedCall {
   readonly isSafe: boolean
   /** Runs the call. Never rejects: a failure becomes a response, too. */
   run(mayHaveRun: boolean): Promise<CallOutcome>
+  /** Converts the first attempt's response into the format that this attempt accepts. */
+  adapt?(answer: HttpAnswer): HttpAnswer
 }
 export interface CallOutcome {
   readonly answer: HttpAnswer
@@ -60,6 +64,8 @@ export interface CallOutcome {
   readonly isFinal: boolean
   /** True if the actor has taken the call, whatever its handler has made of it. */
   readonly hasRun?: boolean
+  /** True if the handler has got only a part of the call's file. */
+  readonly isIncomplete?: boolean
 }
 
 interface Entry {
@@ -80,6 +86,8 @@ export class Idempotency {
   readonly #large = new Set<string>()
   /** The ids of the calls whose responses were evicted early. They are kept so that a retry is not taken for new. */
   readonly #dropped = new RecentKeys(KEY_TTL_MS)
+  /** The calls whose first attempt has come here, and whose body has never arrived whole, each with its time. */
+  readonly #incomplete = new Map<string, number>()
   #bytes = 0
   #expiredAt = -Infinity
 
@@ -88,14 +96,22 @@ export class Idempotency {
     this.#now = now
   }
 
+  /** Notes that the body of a first attempt is arriving. If it is cut off, a retry may run here. */
+  expect(id: string): void {
+    this.#incomplete.set(id, this.#now())
+    if (this.#incomplete.size > MAX_INCOMPLETE) this.#incomplete.delete(this.#incomplete.keys().next().value!)
+  }
+
   /** Runs the call, or replays the response to its first attempt. Rejects with Denied. */
   async once(call: KeyedCall): Promise<HttpAnswer> {
     const now = this.#now()
     this.#expire(now)
+    const isFirst = now - (this.#incomplete.get(call.id) ?? -Infinity) < KEY_TTL_MS || !call.isRepeat
+    this.#incomplete.delete(call.id)
     const known = this.#entries.get(call.id)
     if (known !== undefined) return await this.#replay(call, known)
     const wasDropped = this.#dropped.has(call.id)
-    decide(call, undefined, wasDropped || call.isRepeat)
+    decide(call, undefined, wasDropped || !isFirst)
     if (!wasDropped && this.#entries.size + this.#dropped.size >= this.#maxKeys) {
       const detail = `${this.#maxKeys} calls with an Idempotency-Key in 5 minutes are the limit`
       throw new Denied(503, 'too-many-calls', detail, { retryAfter: 5 })
@@ -106,7 +122,8 @@ export class Idempotency {
   async #replay(call: KeyedCall, known: Entry): Promise<HttpAnswer> {
     const first = (hasReply: boolean): KeyHistory['first'] => ({ digest: known.digest.value, hasReply })
     decide(call, first(true))
-    const { answer, hasRun = false } = await known.outcome
+    const { answer, hasRun = false, isIncomplete } = await known.outcome
+    if (isIncomplete === true) return await this.once(call)
     const isReplyLost = !call.isTell && hasRun && known.isTell === true
     if (isReplyLost && !call.isSafe) throw ranAsTell()
     const hasReply = call.isTell === true || !(isReplyLost || isStream(answer.body))
@@ -114,7 +131,7 @@ export class Idempotency {
     // The digest of an upload is known only at its end.
     await call.input.skip()
     decide(call, first(true))
-    return call.isTell && hasRun ? { status: 202, headers: {} } : copyOf(answer)
+    return call.isTell && hasRun ? { status: 202, headers: {} } : copyOf(call.adapt?.(answer) ?? answer)
   }
 
   async #run(call: KeyedCall, mayHaveRun: boolean, now: number): Promise<HttpAnswer> {
@@ -128,10 +145,12 @@ export class Idempotency {
     }
     this.#entries.set(id, entry)
     this.#trim()
-    const { answer, isFinal } = await entry.outcome
+    const { answer, isFinal, isIncomplete } = await entry.outcome
     if (this.#entries.get(id) === entry) {
       if (isFinal) this.#recordSize(id, entry, answer)
       else this.#remove(id)
+      // an unsafe retry runs only after a cut, and if it is turned away, the next one may run too
+      if (isIncomplete === true || (!isFinal && call.isRepeat && !call.isSafe)) this.expect(id)
     }
     return copyOf(answer)
   }

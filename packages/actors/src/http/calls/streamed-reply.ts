@@ -19,7 +19,7 @@ export const STREAM_HEADERS = {
   'x-accel-buffering': 'no',
 }
 
-/** How long a caller may leave a message unread. It is long, because network buffers hide a slow reader's progress. */
+/** How long a caller may take nothing of a message. It is long, because network buffers hide a slow reader's progress. */
 const READ_TIMEOUT_MS = 60_000
 
 export const isReceiver = (reply: unknown): reply is Receiver<unknown> => reply instanceof End && 'receive' in reply
@@ -46,7 +46,7 @@ export class ReplyStream implements AsyncIterable<string> {
   readonly #reader: StreamReader
   readonly #problem: (error: unknown) => string
   #hasEnded = false
-  /** The timer for READ_TIMEOUT_MS. It restarts with each message. */
+  /** The timer for READ_TIMEOUT_MS. It restarts with each message, and each piece of one. */
   #readTimer: NodeJS.Timeout | undefined
   /** True if the caller has yet to take the last message. */
   #isUnread = false
@@ -71,6 +71,10 @@ export class ReplyStream implements AsyncIterable<string> {
   /** Starts the timer that cuts off a caller who leaves a message unread for READ_TIMEOUT_MS. */
   watchReader(): void {
     this.#readTimer = setTimeout(() => this.#isUnread && this.cut(), READ_TIMEOUT_MS).unref()
+  }
+  /** Records that the caller has taken some bytes. */
+  noteProgress(): void {
+    this.#readTimer?.refresh()
   }
   async #receive(): Promise<FeedMessage | undefined> {
     if (this.#hasEnded) return undefined

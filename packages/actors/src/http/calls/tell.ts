@@ -8,7 +8,7 @@
 import { randomUUID } from 'node:crypto'
 import type { CallKey } from '../../core/actors/call.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
-import type { ActorRef } from '../../core/actors/ref.ts'
+import type { ActorRef, AskLimits } from '../../core/actors/ref.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Expired, TroupeError } from '../../core/errors.ts'
 import { hasActor, hasCensus } from '../../hosting/keys/census.ts'
@@ -32,6 +32,8 @@ export interface Tell {
   /** Settles when a streamed upload has arrived. The request must stay open until then. */
   readonly upload: Promise<void> | undefined
   readonly timeoutMs: number
+  /** Is shown the ask of a tell that is confirmed only by its turn. */
+  readonly onAsk: AskLimits['~onAsk']
 }
 
 type Methods<Result> = Record<string, (...args: readonly unknown[]) => Result>
@@ -54,7 +56,7 @@ export async function deliver(
     const given = tell.key ?? madeUp()
     // A receipt that lasts keeps the reply, as an ask may repeat the tell.
     const key = ref.protocol.isPersistent && given.keepMs === undefined ? given : { ...given, isTell: true }
-    const to = ref.with({ deadline: timeoutMs, caller: who }) as RoutedRef
+    const to = ref.with({ deadline: timeoutMs, caller: who, '~onAsk': tell.onAsk }) as RoutedRef
     if (key.alias !== undefined && (await hasRunAsAlias(to, name, args, key))) return
     return await to.askCall({ handler: name, args, key }).then(discardReply, rethrowUnlessRan)
   }

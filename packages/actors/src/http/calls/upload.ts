@@ -20,6 +20,10 @@ export class Upload {
   readonly receiver: unknown
   /** Resolves when the handler has taken the last chunk, or no more will come. */
   readonly done: Promise<void>
+  /** True once the handler has taken the whole file. */
+  isComplete = false
+  /** Why the file has not arrived whole. It stays undefined if only the handler has stopped reading. */
+  failure: Denied | undefined
   readonly #abandoned = new AbortController()
 
   constructor(system: System, chunks: AsyncIterable<Uint8Array>) {
@@ -43,8 +47,10 @@ export class Upload {
     try {
       for await (const chunk of Readable.from(chunks, { highWaterMark: READ_AHEAD_CHUNKS }))
         await select({ sent: channel.sending(new Uint8Array(chunk as Uint8Array)) }, { signal })
+      this.isComplete = true
       channel.close()
     } catch (error) {
+      if (error instanceof Denied) this.failure = error
       void interrupt(channel, error instanceof Denied && error.status === 413 ? 'content-too-large' : 'interrupted')
     }
   }

@@ -31,6 +31,30 @@ test.for([
   expect(hangUp).not.toHaveBeenCalled()
 })
 
+test("a live answer replaces its feed's waiting one, and a reply overtakes both", async () => {
+  const { sink } = connected()
+  const [board, score] = [{}, {}]
+  sink.pushAnswer('board 1', board)
+  sink.push('event')
+  sink.pushAnswer('score 1', score)
+  sink.pushAnswer('board 2', board)
+  sink.pushReply('reply')
+  expect(await sink.take()).toEqual(['reply', 'board 2', 'event', 'score 1'])
+  sink.pushAnswer('board 3', board)
+  expect(await sink.take()).toEqual(['board 3'])
+})
+
+test('a reader that is behind keeps its connection while it takes pieces of one long message', async () => {
+  const { sink, hangUp } = connected()
+  push(sink, 2, 2 ** 21)
+  await sink.take()
+  for (let piece = 0; piece < 10; piece++) {
+    vi.advanceTimersByTime(STALL_TIMEOUT_MS - 1)
+    sink.noteProgress()
+  }
+  expect(hangUp).not.toHaveBeenCalled()
+})
+
 test('a reader that is behind and takes nothing loses its connection', () => {
   const { sink, hangUp } = connected()
   push(sink, 300, 10)

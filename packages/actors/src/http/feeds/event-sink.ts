@@ -2,9 +2,10 @@
 //
 // Invariants:
 // - A burst alone, such as past events or all events of one turn, never disconnects a reader.
-// - A reader is cut off if it stays far behind, or if it takes nothing for STALL_TIMEOUT_MS while it is behind or the
+// - A reader is cut off if it stays far behind, or if it takes no bytes for STALL_TIMEOUT_MS while it is behind or the
 //   sink has ended. The client then resumes from its last event id.
 // - A reader that is cut off loses its connection (`onCut`), because it may never read to the end.
+// - A live answer replaces its predecessor in the queue, and a call's short reply overtakes the queue.
 // - Nothing is sent after the end. A heartbeat is sent only on an idle connection.
 
 /**
@@ -15,6 +16,8 @@ export interface FeedMessage {
   readonly event?: 'missed' | 'again' | 'problem' | 'end' | 'reply' | 'stream' | 'cut'
   /** The payload, as JSON text. */
   readonly data?: string | undefined
+  /** True for a live answer, which makes the earlier ones of its feed useless. */
+  readonly isAnswer?: boolean
   /** In the answer to a call: the headers `troupe-offer` and `troupe-session`. */
   readonly offer?: string | undefined
   readonly session?: string | undefined
@@ -28,17 +31,24 @@ export const HEARTBEAT_INTERVAL_MS = 15_000
 const BEHIND_MESSAGES = 256
 /** A client also counts as behind if more characters than this are queued for it. */
 const BEHIND_CHARS = 2 ** 20
-export const STALL_TIMEOUT_MS = 5_000
+/** It is long, because network buffers hide a slow reader's progress. */
+export const STALL_TIMEOUT_MS = 30_000
 /** A client with more queued characters than this is disconnected, once it has lagged for BURST_MS. */
 const MAX_CHARS = 2 ** 24
 /** How long a client may be behind before a queue above MAX_CHARS gets it cut off. This lets bursts pass. */
 const BURST_MS = 1_000
-/** The approximate size of what `take` returns at once. Small chunks show the progress of a slow reader. */
-const CHUNK_CHARS = 2 ** 16
+/** The approximate size of what is written at once. Small pieces show the progress of a slow reader. */
+export const PIECE_CHARS: number = 2 ** 14
+
+/** A live answer in the queue. `feed` is any object that stands for its feed. */
+interface QueuedAnswer {
+  readonly feed: object
+  text: string
+}
 
 export class EventSink implements AsyncIterable<string> {
   readonly #onEnd = new Set<() => void>()
-  readonly #onDrain: (() => void)[] = []
+  readonly #onDrain: { resolve(): void; onProgress(): void }[] = []
   /** Called to close the connection of a client that is cut off. The code that writes to the connection sets it. */
   onCut: (() => void) | undefined
   /** Writes a message past the empty queue, and returns false if the connection has a backlog. WebSockets set it. */
@@ -47,7 +57,10 @@ export class EventSink implements AsyncIterable<string> {
   line: string | undefined
   /** The text of a heartbeat on this connection. */
   readonly #heartbeatText: string
-  #queue: string[] = []
+  #queue: (string | QueuedAnswer)[] = []
+  readonly #answers = new Map<object, QueuedAnswer>()
+  #replies: string[] = []
+  /** The length of the queued messages, without live answers, whose number the feeds bound. */
   #chars = 0
   /** Set while the reader waits for a message, and so has written all earlier ones. */
   #wake: (() => void) | undefined
@@ -58,7 +71,7 @@ export class EventSink implements AsyncIterable<string> {
   #isEnding = false
   /**
    * The timer that cuts off a stalled client. It runs while the client is behind, or the sink has ended with unread
-   * messages. Each `take` restarts it.
+   * messages. Each progress restarts it.
    */
   #stall: NodeJS.Timeout | undefined
   #behindSince = 0
@@ -73,8 +86,11 @@ export class EventSink implements AsyncIterable<string> {
   get isEnding(): boolean {
     return this.#isEnding
   }
+  get #count(): number {
+    return this.#queue.length + this.#replies.length
+  }
   get #isBehind(): boolean {
-    return this.#queue.length > BEHIND_MESSAGES || this.#chars > BEHIND_CHARS
+    return this.#count > BEHIND_MESSAGES || this.#chars > BEHIND_CHARS
   }
   /** Calls `run` once when the sink ends, or at once if it has ended. Returns the function that unregisters it. */
   onEnd(run: () => void): () => void {
@@ -84,19 +100,44 @@ export class EventSink implements AsyncIterable<string> {
   }
 
   push(text: string): void {
-    if (this.#hasEnded) return
+    if (this.#mustQueue(text)) this.#append(this.#queue, text)
+  }
+  /** Pushes the reply to a call. */
+  pushReply(text: string): void {
+    if (this.#mustQueue(text)) this.#append(text.length > PIECE_CHARS ? this.#queue : this.#replies, text)
+  }
+  /** Pushes a live answer of `feed`, in the place of an earlier one that still waits. */
+  pushAnswer(text: string, feed: object): void {
+    if (!this.#mustQueue(text)) return
+    const waiting = this.#answers.get(feed)
+    if (waiting !== undefined) return void (waiting.text = text)
+    const answer = { feed, text }
+    this.#answers.set(feed, answer)
+    this.#append(this.#queue, answer)
+  }
+  /** Writes a message at once if that is possible. Returns true if it has to wait. */
+  #mustQueue(text: string): boolean {
+    if (this.#hasEnded) return false
     this.#isQuiet = false
-    if (this.#wake !== undefined && this.#queue.length === 0 && this.tryWrite?.(text) === true) return
-    this.#queue.push(text)
-    this.#chars += text.length
+    return this.#wake === undefined || this.#count > 0 || this.tryWrite?.(text) !== true
+  }
+  #append(queue: (string | QueuedAnswer)[], message: string | QueuedAnswer): void {
+    queue.push(message)
+    if (typeof message === 'string') this.#chars += message.length
     if (this.#isBehind) this.#watchReader()
     if (this.#chars > MAX_CHARS && performance.now() - this.#behindSince > BURST_MS) return this.cut()
     this.#wake?.()
   }
   /** Resolves when the reader has drained the queue, or the sink has ended. Senders use it for backpressure. */
-  drained(): Promise<void> | undefined {
+  drained(onProgress: () => void): Promise<void> | undefined {
     if (this.#queue.length === 0 || this.#hasEnded) return undefined
-    return new Promise(resolve => this.#onDrain.push(resolve))
+    return new Promise(resolve => this.#onDrain.push({ resolve, onProgress }))
+  }
+  /** Records that the reader has taken some bytes. */
+  noteProgress(): void {
+    if (this.#isBehind || this.#hasEnded) this.#stall?.refresh()
+    else this.#unwatchReader()
+    for (const { onProgress } of this.#onDrain) onProgress()
   }
   /** Sends a heartbeat, unless something else was sent since the last call. */
   sendHeartbeat(): void {
@@ -117,12 +158,15 @@ export class EventSink implements AsyncIterable<string> {
     this.#hasEnded = true
     this.#watchReader()
     this.#wake?.()
-    for (const run of [...this.#onEnd, ...this.#onDrain.splice(0)]) run()
+    for (const run of [...this.#onEnd]) run()
+    for (const { resolve } of this.#onDrain.splice(0)) resolve()
     this.#onEnd.clear()
   }
   /** Drops the queued messages, ends the sink at once, and closes the connection. */
   cut(): void {
     this.#queue = []
+    this.#replies = []
+    this.#answers.clear()
     this.#chars = this.#running = 0
     this.end()
     this.#unwatchReader()
@@ -142,7 +186,7 @@ export class EventSink implements AsyncIterable<string> {
 
   /** Resolves with the next messages as soon as there are any, or with undefined at the end. */
   async take(): Promise<readonly string[] | undefined> {
-    while (this.#queue.length === 0) {
+    while (this.#count === 0) {
       if (this.#hasEnded) {
         this.onCut = undefined // the reader has everything, and its connection may serve other requests
         this.#unwatchReader()
@@ -151,14 +195,24 @@ export class EventSink implements AsyncIterable<string> {
       await new Promise<void>(wake => (this.#wake = wake))
       this.#wake = undefined
     }
+    const chunk = this.takeReplies()
     let [count, chars] = [0, 0]
-    while (count < this.#queue.length && chars < CHUNK_CHARS) chars += this.#queue[count++]!.length
-    const chunk = this.#queue.splice(0, count)
-    this.#chars -= chars
-    if (this.#isBehind || this.#hasEnded) this.#stall?.refresh()
-    else this.#unwatchReader()
-    if (this.#queue.length === 0) for (const run of this.#onDrain.splice(0)) run()
+    for (; count < this.#queue.length && chars < PIECE_CHARS; count++) {
+      const message = this.#queue[count]!
+      if (typeof message === 'string') this.#chars -= message.length
+      else this.#answers.delete(message.feed)
+      chunk.push(typeof message === 'string' ? message : message.text)
+      chars += chunk.at(-1)!.length
+    }
+    this.#queue.splice(0, count)
+    this.noteProgress()
+    if (this.#queue.length === 0) for (const { resolve } of this.#onDrain.splice(0)) resolve()
     return chunk
+  }
+  /** Returns the short replies that wait, if there are any. */
+  takeReplies(): string[] {
+    for (const reply of this.#replies) this.#chars -= reply.length
+    return this.#replies.splice(0)
   }
   [Symbol.asyncIterator](): AsyncIterator<string, undefined> {
     return {
@@ -172,6 +226,15 @@ export class EventSink implements AsyncIterable<string> {
         return { done: true, value: undefined }
       },
     }
+  }
+}
+
+/** Splits a text into pieces of about PIECE_CHARS, and never within a surrogate pair. */
+export function* piecesOf(text: string): Generator<[piece: string, isLast: boolean]> {
+  for (let start = 0, end = 0; end < text.length; start = end) {
+    end = start + PIECE_CHARS
+    if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end++
+    yield [text.slice(start, end), end >= text.length]
   }
 }
 

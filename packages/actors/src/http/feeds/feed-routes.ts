@@ -54,7 +54,8 @@ export class FeedRoutes {
   async single(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
     const sink = new EventSink(HEARTBEAT)
     const send = (message: FeedMessage): void => {
-      sink.push(eventText(message))
+      if (message.isAnswer === true) sink.pushAnswer(eventText(message), send)
+      else sink.push(eventText(message))
       if (isLast(message)) sink.end()
     }
     try {
@@ -82,7 +83,9 @@ export class FeedRoutes {
     if (open === 0) sink.end()
     for (const subscription of subscriptions) {
       const send = (message: FeedMessage): void => {
-        sink.push(`data: ${numberedText(subscription.of, message)}\n\n`)
+        const text = `data: ${numberedText(subscription.of, message)}\n\n`
+        if (message.isAnswer === true) sink.pushAnswer(text, send)
+        else sink.push(text)
         if (isLast(message) && --open === 0) sink.end()
       }
       void this.subscribe(incoming, subscription, sink, closed, send, () => caller)
@@ -107,7 +110,7 @@ export class FeedRoutes {
     const inner = new InnerIncoming(outer, `${base}${path}`, { ...headers, accept: 'text/event-stream' }, closed)
     try {
       const request = await admission.admit(inner, await identify(inner))
-      const stop = await this.#follow(inner, request, sink, send)
+      const stop = await this.#follow(inner, request, sink, send).finally(() => request.dismissals.close())
       this.#deps.observe(inner, startedAt, undefined)
       return stop
     } catch (error) {

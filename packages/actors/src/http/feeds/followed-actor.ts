@@ -2,7 +2,7 @@
 // feed, and change notices to live-answers.ts, which asks the actor again. pages.ts reports presence to the actor.
 //
 // Invariants:
-// - The subscription lasts while a feed holds it, even one that is still starting, or a page is present.
+// - The subscription lasts while a feed holds it, even one that is still starting, or a page is present, or a feed may resume.
 // - An event is encoded as JSON once.
 // - An event that a feed does not get is reported to it as `missed`.
 // - If a dismissal may be lost, all pages must reconnect, and so be authorized again, before they get anything more.
@@ -12,10 +12,11 @@ import { traitsOf } from '../../core/behaviors/traits.ts'
 import { Expired, InvalidCall, messageOf } from '../../core/errors.ts'
 import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
 import type { Following, FeedUpdate } from '../../core/feeds/following.ts'
-import { type ResumePoint, MAX_RETAINED_EVENTS, type FeedEvent } from '../../core/feeds/history.ts'
+import { type ResumePoint, MAX_RETAINED_EVENTS, parseEventId, type FeedEvent } from '../../core/feeds/history.ts'
 import type { FeedMessage } from './event-sink.ts'
 import { LiveAnswers, REFRESH_DEADLINE_MS, type SendMessage } from './live-answers.ts'
 import { Pages } from './pages.ts'
+import { RecentEvents, RESUME_WINDOW_MS } from './recent-events.ts'
 import { jsonOf } from '../values.ts'
 
 /**
@@ -54,11 +55,15 @@ export class FollowedActor {
    */
   readonly #holders = new Set<SendMessage>()
   readonly #listeners = new Set<Listener>()
+  /** The recent events of each name that a feed has followed. */
+  readonly #recent = new Map<string, RecentEvents>()
   readonly #messages = new WeakMap<FeedEvent, FeedMessage>()
   readonly #ready = Promise.withResolvers<void>()
-  readonly #rereads = setInterval(() => this.live.changed(), REREAD_INTERVAL_MS).unref()
+  readonly #rereads = setInterval(() => this.#tick(), REREAD_INTERVAL_MS).unref()
   #catchUp: Promise<unknown> = Promise.resolve()
   #nextCatchUp: Promise<void> | undefined
+  /** Runs while a feed that was interrupted may come back. */
+  #resumeTimer: NodeJS.Timeout | undefined
   #historyId = ''
   #isClosed = false
 
@@ -114,8 +119,21 @@ export class FollowedActor {
       this.#closeIfUnused()
     }
   }
+  /** Keeps the subscription for RESUME_WINDOW_MS, so that a feed that has to reconnect misses no event. */
+  expectResume(): void {
+    if (this.#isClosed) return
+    clearTimeout(this.#resumeTimer)
+    this.#resumeTimer = setTimeout(() => {
+      this.#resumeTimer = undefined
+      this.#closeIfUnused()
+    }, RESUME_WINDOW_MS).unref()
+  }
   #closeIfUnused(): void {
-    if (this.#holders.size === 0 && this.pages.isEmpty) this.close()
+    if (this.#holders.size === 0 && this.pages.isEmpty && this.#resumeTimer === undefined) this.close()
+  }
+  #tick(): void {
+    this.live.changed()
+    for (const recent of this.#recent.values()) recent.trim()
   }
   #fail(error: Error): void {
     // A successor of the actor may be in a long turn. The next renewal subscribes again.
@@ -130,6 +148,7 @@ export class FollowedActor {
     if (this.#isClosed) return
     this.#isClosed = true
     clearInterval(this.#rereads)
+    clearTimeout(this.#resumeTimer)
     this.#ready.resolve()
     this.#feeds.end(this.#following)
     this.pages.dismiss(() => true)
@@ -144,10 +163,34 @@ export class FollowedActor {
     const { number, missed } = history.since(typeof after === 'number' ? this.#distanceTo(name, after) : after)
     const id = history.idOf(number)
     const listener = { name, send, skipped: 0 }
-    send(missed ? { event: 'missed', id, data: 'true' } : { id })
-    this.#deliver(listener, history.after(number))
+    const resumed = missed ? this.#recentAfter(name, after as string) : undefined
+    if (resumed !== undefined) for (const message of [{ id: after as string }, ...resumed]) send(message)
+    else send(missed ? { event: 'missed', id, data: 'true' } : { id })
+    const events = history.after(number)
+    if (!this.#recent.has(name)) {
+      this.#recent.set(name, new RecentEvents(number))
+      this.#record(events, name)
+    }
+    this.#deliver(listener, events)
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
+  }
+  /** Returns the events of that name after the id, or undefined if this gateway does not have them all. */
+  #recentAfter(name: string, id: string): FeedMessage[] | undefined {
+    const history = this.#following.history!
+    const [generation, number] = parseEventId(id)
+    const isKnown = generation === history.born && id === history.idOf(number) && number <= history.last
+    return isKnown ? this.#recent.get(name)?.after(number) : undefined
+  }
+  /** Adds the newest events of the history to the recent ones: those of `only`, or of all names that are followed. */
+  #record(events: readonly FeedEvent[], only?: string): void {
+    const history = this.#following.history!
+    let number = history.last - events.length
+    for (const event of events) {
+      const recent = (only ?? event[0]) === event[0] ? this.#recent.get(event[0]) : undefined
+      number++
+      recent?.add(number, this.#messages.get(event) ?? this.#encode(event, history.idOf(number)))
+    }
   }
   /** Returns how far to go back in the history, in events of any name, to include `count` events of this name. */
   #distanceTo(name: string, count: number): number {
@@ -192,6 +235,9 @@ export class FollowedActor {
     this.#historyId = history.born
     this.#ready.resolve()
     const id = history.idOf(history.last - events.length)
+    if (missed || isSuccessor)
+      for (const name of this.#recent.keys()) this.#recent.set(name, new RecentEvents(history.last - events.length))
+    this.#record(events)
     for (const listener of this.#listeners) {
       if (missed) listener.send({ event: 'missed', id, data: 'true' })
       else if (isSuccessor) listener.send({ id })

@@ -11,6 +11,7 @@ import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
 import type { ResumePoint } from '../../core/feeds/history.ts'
 import { askHandler } from '../calls/call.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
+import type { CallerTest } from '../access/dismissals.ts'
 import { FollowedActor } from './followed-actor.ts'
 import type { Incoming } from '../incoming.ts'
 import type { Limiter } from '../access/limits.ts'
@@ -60,7 +61,6 @@ export class GatewayFeeds {
   readonly #sinksById = new Map<string, EventSink>()
   readonly #open = new Set<OpenFeed>()
   readonly #lifetimeMs: number
-  #dismissedAt = -Infinity
   #timer: NodeJS.Timeout | undefined
 
   constructor(
@@ -113,8 +113,7 @@ export class GatewayFeeds {
     if (!isLocal) reply.watchReader()
   }
   /** Tells the feeds of the callers that pass `test` to reconnect, and cuts off their streamed replies. */
-  dismiss(test: (who: Identity) => boolean): void {
-    this.#dismissedAt = performance.now()
+  dismiss(test: CallerTest): void {
     for (const { who, send } of [...this.#open]) if (who !== undefined && test(who)) send({ event: 'again', data: '0' })
     for (const [reply, who] of [...this.#replies]) if (who !== undefined && test(who)) reply.cut()
   }
@@ -148,12 +147,15 @@ export class GatewayFeeds {
       throw new Denied(405, 'method-not-allowed', 'this can be called, but not followed: only the reads of a door can')
     const cleanups = [this.#limiter.countFeed(request.limitKey)]
     let isStopped = false
+    let onInterrupt: (() => void) | undefined
     const stop = (): void => {
+      if (sink.isEnding && !isStopped) onInterrupt?.()
       isStopped = true
       for (const end of cleanups.splice(0).reverse()) end()
     }
     const send: SendMessage = message => {
       if (isStopped) return
+      if (message.event === 'again') onInterrupt?.()
       if (isLast(message)) stop()
       to(message)
     }
@@ -164,8 +166,7 @@ export class GatewayFeeds {
       this.#open.add(open)
       cleanups.push(actor.hold(send), () => this.#open.delete(open))
       cleanups.push(sink.onEnd(stop))
-      // `dismiss` was called after `identify` began, so the session may be revoked: make the client reconnect
-      if (who !== undefined && request.identifiedAt < this.#dismissedAt) send({ event: 'again', data: '0' })
+      if (request.dismissals.names(who)) send({ event: 'again', data: '0' })
       if (request.door.enter !== undefined) actor.isGuarded = true
       await actor.ready
       const { dismissals } = actor
@@ -176,6 +177,7 @@ export class GatewayFeeds {
         if (actor.dismissals !== dismissals) await enter(actor, request)
       }
       if (!isStopped) cleanups.push(start!(send))
+      if (event !== undefined) onInterrupt = () => actor.expectResume()
     } catch (error) {
       const hasEnded = isStopped
       stop()

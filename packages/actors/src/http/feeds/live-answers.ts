@@ -79,7 +79,7 @@ export class LiveAnswers {
     const live = this.#all.get(prepared.key) ?? prepared
     this.#all.set(live.key, live)
     live.subscribers.add(send)
-    send({ data: live.answer })
+    send({ data: live.answer, isAnswer: true })
     this.#scheduleRefresh(live)
     return () => {
       if (live.subscribers.delete(send) && live.subscribers.size === 0) this.#remove(live)
@@ -110,7 +110,7 @@ export class LiveAnswers {
       if (answer === live.answer) return
       await this.#awaitDismissals?.()
       live.answer = answer
-      for (const send of live.subscribers) send({ data: answer })
+      for (const send of live.subscribers) send({ data: answer, isAnswer: true })
     } catch (error) {
       this.#remove(live)
       // if a query whose result clients share has now read the caller's identity, each must resubscribe for its own

@@ -14,6 +14,8 @@ export interface RequestMessageWire {
   readonly args?: readonly unknown[] | undefined
   /** On a WebSocket: what an event stream has as the header `troupe-line`. */
   readonly line?: string | undefined
+  /** On a WebSocket: true if the client joins the parts of long messages. */
+  readonly parts?: boolean
   /** For a call: how many values of a streamed reply the gateway may send, until the client adds more credit. */
   readonly credit?: number | undefined
   /** For a call: the `troupe-caller` that the client has last seen. The call does not run as any other caller. */
@@ -38,7 +40,7 @@ export function parseRequestMessage(
   message: unknown,
 ): RequestMessageWire | { readonly of: number; readonly path?: undefined; readonly credit: number | undefined } {
   const fields = Object(message) as Partial<Record<keyof RequestMessageWire, unknown>>
-  const { of, path, headers = {}, args, line, credit, caller } = fields
+  const { of, path, headers = {}, args, line, credit, caller, parts } = fields
   if (!Number.isSafeInteger(of)) throw badRequest('a message needs a number, `of`')
   if (credit !== undefined && !isCount(credit)) throw badRequest('credit must be a positive integer')
   if (path === undefined) return { of: of as number, credit }
@@ -52,7 +54,7 @@ export function parseRequestMessage(
       throw badRequest(`the header '${name}' has a character that HTTP does not allow`)
   }
   if (args !== undefined && !Array.isArray(args)) throw badRequest('args must be a list')
-  const optional = { args, credit, line: stringOrNone(line), caller: stringOrNone(caller) }
+  const optional = { args, credit, line: stringOrNone(line), caller: stringOrNone(caller), parts: parts === true }
   return { of: of as number, path, headers: headers as Record<string, string>, ...optional }
 }
 /** Parses the list of feeds that a client requests on one event stream. Throws Denied. */

@@ -30,7 +30,15 @@ export class SocketRequest {
   readonly send = (message: FeedMessage): void => {
     if (!this.#isOpen) return
     if (isLast(message)) this.#close()
-    this.sink.push(numberedText(this.#of, message))
+    const text = numberedText(this.#of, message)
+    if (message.isAnswer === true) this.sink.pushAnswer(text, this)
+    else this.sink.push(text)
+  }
+  /** Sends the first message about a call. No earlier one can wait in the queue, so it may overtake. */
+  reply(message: FeedMessage): void {
+    if (!this.#isOpen) return
+    if (isLast(message)) this.#close()
+    this.sink.pushReply(numberedText(this.#of, message))
   }
   cancel(): void {
     this.#close()
@@ -58,7 +66,7 @@ export class SocketRequest {
     for (let message = await reply.next(); message !== undefined; message = await reply.next()) {
       this.send(message)
       if (--this.#credit === 0 && this.#isOpen) await new Promise<void>(resolve => (this.#onCredit = resolve))
-      await this.sink.drained()
+      await this.sink.drained(() => reply.noteProgress())
       if (this.sink.hasEnded) reply.leave()
     }
   }

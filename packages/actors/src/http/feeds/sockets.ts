@@ -3,14 +3,13 @@
 //
 // Invariants:
 // - A message is answered as an HTTP request would be, with the same limits.
-// - A connection is closed if its client violates the protocol, or does not answer a ping.
+// - A connection is closed if its client violates the protocol, or sends no byte after a ping.
 // - The queue for a client that does not read has the same bound as that of an event stream.
 // - A call does not run once its reply cannot be sent. So after an orderly close, no unanswered call has run.
 // - A connection has the cookies of its upgrade. Once they stand for another caller, or none, the client must reconnect.
 // - Behind middleware, a connection lasts no longer than a feed, so that the middleware sees fresh cookies.
 import type { Writable } from 'node:stream'
 import type { RawData, WebSocket } from 'ws'
-import { ALL_ANSWERED } from '../../client/socket-calls.ts'
 import type { IdentifiedCaller } from '../access/admission.ts'
 import type { MessageCheck } from '../access/middleware.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
@@ -20,10 +19,9 @@ import { Denied, notFound, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { ReplyStream } from '../calls/streamed-reply.ts'
 import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
 import { SocketRequest } from './socket-request.ts'
+import { SocketWriter } from './socket-writer.ts'
 import { TextFrames } from './text-frames.ts'
 
-/** The WebSocket close code for a server that is going away. */
-const CLOSE_GOING_AWAY = 1001
 /** The WebSocket close code for a message that violates the protocol. */
 const CLOSE_POLICY_VIOLATION = 1008
 const PING_INTERVAL_MS = 20_000
@@ -37,6 +35,7 @@ interface Connection {
   /** The upgrade request. */
   readonly incoming: Incoming
   readonly sink: EventSink
+  readonly writer: SocketWriter
   readonly open: Map<number, SocketRequest>
   /** Set if the server may have middleware. */
   check: MessageCheck | undefined
@@ -58,18 +57,19 @@ export class Sockets {
   serve(socket: WebSocket, stream: Writable, incoming: Incoming, check?: MessageCheck): void {
     const sink = new EventSink('{}')
     const open = new Map<number, SocketRequest>()
-    const connection: Connection = { incoming, sink, open, check }
+    const writer = new SocketWriter(socket, stream, sink, this.#frames)
+    const connection: Connection = { incoming, sink, writer, open, check }
     if (check !== undefined) this.#limitLifetime(connection)
     let isAlive = true
     const pings = setInterval(() => {
       if (!isAlive) socket.terminate()
       isAlive = false
-      socket.ping()
+      writer.ping()
     }, PING_INTERVAL_MS).unref()
     sink.onCut = () => socket.terminate()
-    sink.tryWrite = text => this.#frames.trySend(socket, stream, text)
     this.#deps.feeds.addSink(sink)
     socket.on('pong', () => (isAlive = true))
+    stream.on('data', () => (isAlive = true)) // a long message from the client holds its pongs back
     socket.on('error', () => socket.terminate())
     socket.on('close', () => {
       clearInterval(pings)
@@ -85,7 +85,7 @@ export class Sockets {
       }
     })
     sink.push(`{"offer":"${this.#deps.offer()}","maxBytes":${this.#deps.limiter.limits.body}}`)
-    void pump(sink, socket)
+    void writer.run()
   }
 
   #limitLifetime(connection: Connection): void {
@@ -105,13 +105,16 @@ export class Sockets {
     const { of, credit } = message
     const before = open.get(of)
     if (message.path === undefined) return credit === undefined ? before?.cancel() : before?.addCredit(credit)
-    if (before !== undefined) throw new TypeError(`the number ${of} is taken`)
+    // after `again` for all feeds, a client may repeat their numbers while a call keeps the connection open
+    if (before !== undefined && !sink.isEnding) throw new TypeError(`the number ${of} is taken`)
+    before?.cancel()
     if (open.size >= MAX_OPEN) {
       const detail = `${MAX_OPEN} feeds and calls on one WebSocket are the limit`
       const data = this.#deps.problemJson(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
       return sink.push(numberedText(of, { event: 'problem', data }))
     }
     sink.line ??= message.line
+    connection.writer.takesParts ||= message.parts === true
     const request = new SocketRequest(sink, open, of, credit)
     const args = message.args && JSON.stringify(message.args)
     const start = (outer: Incoming, checked: RequestMessageWire): void => {
@@ -164,11 +167,11 @@ export class Sockets {
     try {
       const answer = await this.#deps.answer(inner).catch(refusal => problemAnswer(this.#deps.problem(refusal)))
       const { status, headers, body } = answer
-      if (status === 401 && caller !== undefined && caller !== inner.callerTag) return request.send({ event: 'again' })
+      if (status === 401 && caller !== undefined && caller !== inner.callerTag) return request.reply({ event: 'again' })
       const head = credit === undefined ? undefined : { offer: this.#deps.offer(), session: headers[SESSION_HEADER] }
       if (!(body instanceof ReplyStream))
-        return request.send({ event: status < 400 ? 'reply' : 'problem', data: body as string | undefined, ...head })
-      if (head !== undefined) request.send({ event: 'stream', ...head })
+        return request.reply({ event: status < 400 ? 'reply' : 'problem', data: body as string | undefined, ...head })
+      if (head !== undefined) request.reply({ event: 'stream', ...head })
       await request.sendStream(body)
     } catch (error) {
       request.send({ event: 'problem', data: this.#deps.problemJson(error) })
@@ -181,17 +184,6 @@ export class Sockets {
 function askToReconnect(sink: EventSink): void {
   sink.push('{"event":"again","data":0}')
   sink.end()
-}
-
-/** Writes the sink's messages to the WebSocket, as fast as the client reads them. Closes the socket at the end. */
-async function pump(sink: EventSink, socket: WebSocket): Promise<void> {
-  for (let all = await sink.take(); all !== undefined; all = await sink.take()) {
-    for (const text of all) {
-      if (socket.readyState !== socket.OPEN) return
-      await new Promise<void>(sent => socket.send(text, () => sent()))
-    }
-  }
-  socket.close(CLOSE_GOING_AWAY, ALL_ANSWERED)
 }
 
 /** Returns a safe reason for a close frame. The text may quote the caller, and `ws` throws above 123 bytes. */

@@ -12,7 +12,7 @@ const EXTENDED_LENGTH = 126
 /** The length of such a text in UTF-8 fits into two bytes. Longer ones are left to `ws`. */
 const MAX_CHARS = 0xffff / 3
 /** Bun replaces `ws` by its own WebSockets, which do not use the socket of the upgrade. */
-const CAN_WRITE_FRAMES = !('bun' in process.versions)
+export const CAN_WRITE_FRAMES: boolean = !('bun' in process.versions)
 
 export class TextFrames {
   #lastText = ''

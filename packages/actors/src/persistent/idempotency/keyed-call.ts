@@ -3,6 +3,8 @@
 // Invariants:
 // - Values and refusals have receipts. A fault has none, as its turn is taken back, so a repeat runs again.
 // - If the reply is deferred, the turn stores a receipt without it, and a later commit adds the reply.
+// - A call whose upload was cut off has no receipt, so that a retry can bring the whole file.
+import { wasCutOff } from '../../api/takes.ts'
 import { type CallKey, readCall } from '../../core/actors/call.ts'
 import { JOIN } from '../../core/behaviors/built-in.ts'
 import type { Handler } from '../../core/behaviors/definition.ts'
@@ -65,6 +67,7 @@ export function runKeyedCall(
     },
   })
   return runTurn(activation, ctx, handler, handlerArgs, (changes, outcome, isDeferred) => {
+    if (handlerArgs.some(wasCutOff)) return
     const added = receiptOf(isDeferred ? undefined : outcome)
     changes.addReceipt(added)
     if (callKey.alias)

@@ -21,12 +21,15 @@ import { CancelScope } from './cancel-scope.ts'
 /** How long a caller that gives up waits to learn whether its handler had started. A busy thread cannot answer. */
 const MAX_ANSWER_WAIT_MS = 100
 const MAX_EARLY_CANCELLATIONS = 10_000
+const NO_HANDLE = { thread: -1, number: -1 }
 
 export class Cancellations {
   /** The asks that are queued or running on this thread, by asking thread and number. */
   readonly held = new Map<string, CancellableAsk>()
   /** Cancellations whose asks may yet come, as from a router's mailbox. Each lapses, since ask numbers repeat. */
   readonly #early = new Map<string, number>()
+  /** When the last of them lapses. An ask that reaches this thread later needs no look-up. */
+  earlyUntil = -Infinity
   readonly #core: TurnThread
 
   constructor(core: TurnThread) {
@@ -54,13 +57,18 @@ export class Cancellations {
     const key = this.#keyOf(thread, number)
     const ask = this.held.get(key)
     if (ask === undefined) {
-      this.#early.set(key, platform.now() + limits.askDeadline)
+      this.#early.set(key, (this.earlyUntil = platform.now() + limits.askDeadline))
       if (this.#early.size > MAX_EARLY_CANCELLATIONS) this.#early.delete(this.#early.keys().next().value!)
       return false
     }
     ask.cancel(isExpired || ask.until <= platform.now())
     // Until an actor has arrived, its move may be undone, and its old thread has a copy of the ask.
     return ask.isDropped && ask.cell.status !== 'arriving'
+  }
+  /** Returns true if a cancellation has come for an ask whose turn is about to start. */
+  isDropped(asker: Asker): boolean {
+    const { thread, number } = asker.peekHandle?.() ?? NO_HANDLE
+    return number >= 0 && (this.#early.get(this.#keyOf(thread, number)) ?? -Infinity) > asker.startedAt
   }
   lostThread(thread: number): void {
     for (const ask of [...this.held.values()]) if (ask.thread === thread) ask.cancel(false)
@@ -87,6 +95,14 @@ export class Cancellations {
       if (ask.addFollower(thread) && sender?.extra?.run !== undefined) CancelScope.of(sender).addAsk(ask)
     } else if (thread === platform.thread) this.cancel(thread, number, false)
     else calls.send(thread, 'cancelAsk', [number, false])
+  }
+  /** Makes an ask fail as expired when its turn comes, unless that has begun. Any thread may have it, so all are told. */
+  dropIfQueued(ask: Ask): void {
+    const { calls, nodes } = this.#core
+    const { thread: self, number } = ask.handle()
+    this.cancel(self, number, false)
+    for (const thread of nodes.everywhere)
+      if (this.#understands(thread)) calls.send(thread, 'cancelAsk', [number, false])
   }
   /** Returns an actor's scope. The code behind `select` gets it here, so that importing Troupe loads no scopes. */
   scopeOf(cell: Cell): CancelScope {

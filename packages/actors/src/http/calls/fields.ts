@@ -1,0 +1,71 @@
+// The fields of a form or a query, which may repeat a name. The handler's schema decides which of them are lists.
+//
+// Invariant: no value is dropped, except a duplicate, and the hidden field that stands before a ticked checkbox.
+import { type Issue, keysOfIssue, type Schema, type Validated } from '../../api/takes.ts'
+import { setField } from '../../core/values/fields.ts'
+
+/** The usual values of the hidden field that says "not ticked". */
+const UNTICKED = /^(|0|false|off|no?)$/i
+
+export class Fields {
+  readonly #values = new Map<string, string[]>()
+
+  constructor(entries: Iterable<readonly [name: string, value: string]>) {
+    for (const [name, value] of entries) {
+      const values = this.#values.get(name)
+      if (values === undefined) this.#values.set(name, [value])
+      else values.push(value)
+    }
+  }
+
+  /** Returns the fields for a handler without schemas: a list only where one string would drop a value. */
+  toObject(): Record<string, unknown> {
+    return this.#objectOf(values => !hasOneMeaning(values))
+  }
+  #objectOf(isList: (values: readonly string[], name: string) => boolean): Record<string, unknown> {
+    const fields = {}
+    for (const [name, values] of this.#values) setField(fields, name, isList(values, name) ? values : values.at(-1))
+    return fields
+  }
+
+  /** Validates repeated names as lists, and others as strings. Where that drops no value, it also tries the other form. */
+  async validate(schema: Schema): Promise<Validated<unknown>> {
+    const switched = new Set<string>()
+    const run = async (): Promise<Validated<unknown>> =>
+      await schema['~standard'].validate(this.#objectOf((values, name) => values.length > 1 !== switched.has(name)))
+    const first = await run()
+    let result = first
+    // only a result without issues shows what the schema makes of a list, hence two rounds
+    for (let round = 0; round < 2; round++) {
+      const before = switched.size
+      const refused = new Set(result.issues?.map(fieldOf))
+      for (const [name, values] of this.#values) {
+        const isRepeated = values.length > 1
+        const isMisread = isRepeated && result.issues === undefined && !isListIn(result.value, name)
+        if (hasOneMeaning(values) && (isMisread || refused.has(name) || (isRepeated && refused.has(''))))
+          switched.add(name)
+      }
+      if (switched.size === before) break
+      result = await run()
+    }
+    if (result.issues === undefined || result === first) return result
+    // a string that fails in both forms is reported as the caller has sent it
+    const asSent = new Map(first.issues?.map(issue => [fieldOf(issue), issue]))
+    const isSingle = (name = ''): boolean => this.#values.get(name)?.length === 1
+    return { issues: result.issues.map(issue => (isSingle(fieldOf(issue)) && asSent.get(fieldOf(issue))) || issue) }
+  }
+}
+
+/** True if the last value says all that the values say. */
+const hasOneMeaning = (values: readonly string[]): boolean =>
+  values.every(value => value === values[0]) || (values.length === 2 && UNTICKED.test(values[0]!))
+
+/** Returns the field that an issue refuses as a whole, `''` for the whole object, or undefined for a part of a field. */
+function fieldOf(issue: Issue): string | undefined {
+  const [name = '', part] = keysOfIssue(issue)
+  return part === undefined ? name : undefined
+}
+function isListIn(output: unknown, name: string): boolean {
+  const value: unknown = Reflect.get(Object(output), name)
+  return Array.isArray(value) || value instanceof Set
+}
