@@ -127,7 +127,7 @@ describe.each(SLOWS)('a slow %s', slow => {
     test.each([2_000, 8_000])('is cut off by a signal with a deadline of %i, which has no overtime', deadline =>
       place(slow, async () => {
         const { ms, code, lines } = await signal({ deadline })
-        expect([code, lines.at(-1)], lines.join('\n')).toEqual([slow === 'step' ? 0 : 1, 'after'])
+        expect([code, lines.at(-1)], lines.join('\n')).toEqual([1, 'after'])
         expect(ms).toBeLessThan(deadline)
         expect(sim.health().member).toBe(false)
       }),

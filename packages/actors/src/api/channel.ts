@@ -43,8 +43,11 @@ export interface Receiver<T> extends AsyncIterable<T> {
  * on any thread or node.
  */
 export interface Produced<T> extends Receiver<T> {
-  /** Stops the goroutine, as leaving a loop does. Other readers get the values that were sent, and then ActorStopped. */
-  cancel(): void
+  /**
+   * Stops the goroutine, as leaving a loop does, and resolves when it has ended. Call it after a loop to await the
+   * goroutine's cleanup. Never rejects. Other readers get the values that were sent, and then ActorStopped.
+   */
+  cancel(): Promise<void>
 }
 
 /** The sending end of a channel. */

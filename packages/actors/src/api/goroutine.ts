@@ -86,7 +86,8 @@ export function goroutine<A extends unknown[], R, M = never>(
   meta: Module,
   name: string,
   body: (ctx: GoContext<M>, ...args: A) => Promise<R>,
-): (...args: A) => Start<R, M> {
+): (this: void | object | null, ...args: A) => Start<R, M> {
+  // The type of `this` lets `produce` tell a goroutine from a function that calls one. A brand would erase type parameters.
   const url = urlOfModule(meta, 'goroutine: the first argument must be import.meta, followed by a name and a function')
   if (typeof name !== 'string' || name === '') {
     throw new InvalidCall(

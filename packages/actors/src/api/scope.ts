@@ -143,7 +143,11 @@ export interface Scope {
    * the last argument. To give options, write `produce<string>(out => write(prompt, out), { capacity: 16 })`. A return
    * closes the channel, and any other end fails it. A reader that leaves its loop stops the goroutine. Throws as `go` does.
    */
-  produce<T>(start: (out: Sender<T>) => Start<unknown, unknown>, options?: ProduceOptions): Produced<T>
+  produce<T>(start: (out: Sender<T>) => Start<unknown, unknown>): Produced<T>
+  produce<T>(
+    start: (this: 'a function that calls the goroutine', out: Sender<T>) => Start<unknown, unknown>,
+    options?: ProduceOptions,
+  ): Produced<T>
   produce<A extends unknown[], T>(
     goroutine: Goroutine<[...A, Sender<T>], unknown, unknown>,
     ...args: NoInfer<A>

@@ -126,6 +126,7 @@ const kindsOf = (cell: Cell): Iterable<WorkKind> => (cell.extra?.run === undefin
 
 /** A goroutine that this node's own program has started ends with that program. */
 function isAtWork(cell: Cell): boolean {
+  if (cell.core.closeStages.recalls.isOnCall(cell)) return false
   if (cell.extra?.run !== undefined)
     return (cell.parent ?? cell.extra.run.owner) !== undefined || cell.address.birth >= FIRST_REMOTE_THREAD
   // Services and pinned hosts serve until the end, and may never be without work. Keys get no more messages.

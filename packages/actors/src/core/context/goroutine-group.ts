@@ -5,7 +5,7 @@
 //
 // Invariants:
 // - The promise settles only after the anchor and all its children have ended.
-// - The first failure is the group's error. After it, nothing more is started.
+// - The first failure is the group's error, unless a member has only lost its producer. After it, nothing more is started.
 // - A group is one of its starter's waits. Whatever rejects those ends the group: a cancellation, a restart, a cut, a rollback.
 // - A signal that only asks its goroutine to end does the same to the members, so that each can finish its job.
 import type { Address } from '../actors/address.ts'
@@ -15,11 +15,13 @@ import { Aborted, ActorStopped, describeValue, InvalidCall, isCausedBy, WorkCut 
 import { checkOption } from '../option-checks.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { harmlessEnds } from '../supervision/cuts.ts'
+import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { WaitNode } from '../turns/cancellation/waits.ts'
 import type { GoContext } from './go-context.ts'
 import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
+import { isOfCancelledProducer } from './producer.ts'
 import { go, newMailbox, Task } from './task.ts'
 import { watchForCycle } from './task-cycle.ts'
 import { type ScopeOwner, scopeOwner, threadOf } from './thread.ts'
@@ -75,6 +77,8 @@ class GoroutineGroup implements WaitNode {
   /** Set once the members are asked to end: the group's error, unless one of them fails for another reason. */
   #endRequest: Error | undefined = undefined
   #failure: { readonly error: unknown } | undefined = undefined
+  /** Set if a member has failed because a reader has left its producer. That reader may be about to throw the cause. */
+  #suspended: { readonly error: unknown; readonly cancel: () => void } | undefined = undefined
   /** The promise that the user holds. A simulation wraps that of `#outcome`. */
   #promise = this.#outcome.promise
 
@@ -160,6 +164,7 @@ class GoroutineGroup implements WaitNode {
         // If Troupe has stopped the group, as in a close, that is reported there.
         if (error instanceof ActorStopped && this.#isStoppedByTroupe) this.abandon(error)
         else if (this.#isAskedToEnd && isCausedBy(error, WorkCut)) this.#endRequest ??= error as Error
+        else if (isOfCancelledProducer(error)) this.#failLater(error)
         else this.#fail(error)
         onEnded()
       },
@@ -173,6 +178,10 @@ class GoroutineGroup implements WaitNode {
     return this.#failure === undefined && (phase.isStoppingAll || this.#anchor.extra!.stop?.isImmediate === true)
   }
 
+  #failLater(error: unknown): void {
+    this.#suspended ??= { error, cancel: threadOf(this.#by).later(CLOSE_GRACE_MS, () => this.#fail(error)) }
+    this.#startNoMore()
+  }
   #fail(error: unknown): void {
     if (this.#failure !== undefined) return
     this.#failure = { error }
@@ -200,7 +209,9 @@ class GoroutineGroup implements WaitNode {
     if (!this.#hasAnchorEnded || this.#running.size > 0) return
     this.listed?.remove(this)
     this.#signal?.removeEventListener('abort', this.#onAbort)
-    if (this.#failure !== undefined) this.#outcome.reject(this.#failure.error)
+    this.#suspended?.cancel()
+    const failure = this.#failure ?? this.#suspended
+    if (failure !== undefined) this.#outcome.reject(failure.error)
     else if (this.#endRequest !== undefined) this.#outcome.reject(this.#endRequest)
     else this.#outcome.resolve(this.#results)
   }

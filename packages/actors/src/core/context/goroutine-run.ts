@@ -15,8 +15,9 @@ import type { Address } from '../actors/address.ts'
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
+import type { Chan } from '../channels/channel.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
-import { isReaderLeft } from '../channels/stream.ts'
+import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import {
   Aborted,
@@ -33,7 +34,7 @@ import {
   WorkCut,
 } from '../errors.ts'
 import { GoContext } from './go-context.ts'
-import { cutGoroutine, harmlessEnds } from '../supervision/cuts.ts'
+import { cutGoroutine, harmlessEnds, reportStall } from '../supervision/cuts.ts'
 import { beginStopping, isAlive, requestStop } from '../supervision/lifecycle.ts'
 import type { Context } from './context.ts'
 import { go, Task } from './task.ts'
@@ -54,7 +55,7 @@ import {
 } from './goroutine-end.ts'
 import type { SupervisedEntry } from './goroutine-supervisor.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
-import { takeOutput } from './producer.ts'
+import { hasRunDry, leaveProducers, takeOutput } from './producer.ts'
 import { TaskWait } from './task-wait.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'
 import { runUnnested } from '../supervision/trampoline.ts'
@@ -72,7 +73,7 @@ export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: 
 }
 
 /** Resolves when the goroutines below a supervised one have ended, or it is stopped. */
-async function awaitDescendants(runner: GoroutineRunner): Promise<void> {
+async function awaitDescendants(runner: GoroutineRunner, result: unknown): Promise<void> {
   const { cell } = runner
   // A shield that is still open may start more of them.
   const shields = cell.turn?.shields
@@ -81,6 +82,7 @@ async function awaitDescendants(runner: GoroutineRunner): Promise<void> {
     runner.cancelBranches()
     await new Promise<void>(resolve => shields.afterAll(resolve))
   }
+  leaveProducers(runner, result)
   runner.awaitsDescendants = true
   const signal = cell.context?.lifeSignal
   const stopped = new Promise(resolve => signal?.addEventListener('abort', resolve))
@@ -124,6 +126,10 @@ export class GoroutineRunner {
   isExplicit: boolean
   awaitsDescendants = false
   needsOvertime = false
+  /** Set for a goroutine of `produce`. It takes a request to end only from this stream. */
+  output: Stream | undefined = undefined
+  /** The channels of the producers that it has started, until they end undisturbed. */
+  produced: Set<Chan> | undefined = undefined
   /** Those of its body's turn, which forgets them when it ends. */
   shields: Shields | undefined = undefined
   /** Set when the body begins. */
@@ -148,6 +154,7 @@ export class GoroutineRunner {
   #implicitEnd: ImplicitEnd | undefined = undefined
   #bodyAbort: (Pick<AbortController, 'signal'> & { abort(reason: Error): void }) | undefined = undefined
   #cancelRequestLimit: (() => void) | undefined = undefined
+  #cancelStallReport: (() => void) | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
   #grace: Alarm | undefined = undefined
@@ -237,7 +244,8 @@ export class GoroutineRunner {
         const result = run(new GoContext(ctx as Context, this, mailbox), ...args)
         return this.supervised === undefined ? result : this.#withDescendants(result)
       },
-      (error, value) => {
+      (thrown, value) => {
+        const error = hasRunDry(this, thrown) ? undefined : thrown
         const hasRunningTask = this.#askedTasks?.keys().some(task => this.#started.has(task)) === true
         this.apply({ type: 'end', exit: this.#exitOf(error), hasRunningTask })
         // The next goroutine goes on with the channels of this one.
@@ -257,7 +265,7 @@ export class GoroutineRunner {
   async #withDescendants(result: unknown): Promise<unknown> {
     try {
       const value = await result
-      await this.#onExit(undefined)
+      await this.#onExit(undefined, value)
       return value
     } catch (error) {
       const awaited = this.#onExit(error ?? new Error('threw nothing'))
@@ -265,9 +273,9 @@ export class GoroutineRunner {
       throw error
     }
   }
-  #onExit(error: unknown): Promise<void> | undefined {
+  #onExit(error: unknown, result?: unknown): Promise<void> | undefined {
     const effects = this.apply({ type: 'exit', exit: this.#exitOf(error) })
-    return effects.includes('await descendants') ? awaitDescendants(this) : undefined
+    return effects.includes('await descendants') ? awaitDescendants(this, result) : undefined
   }
   #exitOf(error: unknown): Exit {
     return {
@@ -316,6 +324,8 @@ export class GoroutineRunner {
         threadOf(cell).log(cell, 'warn', `the goroutine threw while it was being stopped: ${messageOf(error)}`, error)
     } else if (this.#givesUp(error))
       this.#outcome = { error: failures.tracedRefusal(error as Refusal, cell.address, 'body') }
+    else if (this.supervised === undefined && reportedErrors.has(error as object))
+      return beginStopping(cell, 'faulted', failures.fault(error, cell.address, 'body'))
     else return cell.fault(error, 'body', undefined)
     beginStopping(cell, 'stopped', undefined)
   }
@@ -366,23 +376,36 @@ export class GoroutineRunner {
     })
     core.timers.set(this.#grace, core.platform.now() + graceMs)
     scope.cancel(stopped, () => {
-      this.#afterShields(() => this.#started.forEach(task => void task.stop()))
+      this.afterShields(() => this.#started.forEach(task => void task.stop()))
       cell.context?.abort(stopped)
     })
   }
 
   /** A goroutine that has yet to begin finds its signal aborted. */
   askToEnd(reason: TroupeError, reachesAll: boolean): void {
-    if (this.stopped !== undefined || this.#state.role === 'producer' || !isAlive(this.cell)) return
+    if (this.stopped !== undefined || (this.output && !this.output.status.isAskedToEnd) || !isAlive(this.cell)) return
     // A supervised goroutine or a group asks all its descendants directly, and does not know of their starters' shields.
     if (reachesAll && this.#shieldsAbove?.isOpen) return this.#shieldsAbove.afterAll(() => this.askToEnd(reason, true))
     this.#endRequest ??= reason
+    this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.#reportStall())
     this.apply({ type: 'request', reachesAll })
+  }
+  #reportStall(): void {
+    const core = threadOf(this.cell)
+    // A leave, an upgrade and a limited request cut the goroutine, and report that.
+    const isCutSoon = !core.phase.isStaying || core.cuts !== undefined || this.#cancelRequestLimit !== undefined
+    if (this.shields?.isOpen && this.stopped === undefined && !isCutSoon)
+      reportStall(this.cell, () => core.describeWaitsOf(this.cell))
+  }
+  /** Passes a request on to a producer that this goroutine has started. Other code may need all of its values. */
+  passRequestToProducer({ stream }: Chan): void {
+    if (this.#state.request === 'all' && this.isExplicit) this.afterShields(() => stream!.askToEnd())
   }
   #askDescendantsToEnd(): void {
     this.awaitLateChild ??= child => this.passRequestTo(child)
     for (const task of this.#started) this.#passRequestToTask(task)
     for (const child of childrenOf(this.cell)) this.passRequestTo(child)
+    for (const chan of this.produced ?? []) this.passRequestToProducer(chan)
   }
   #passRequestToTask(task: Task): void {
     const address = Task.addressOf(task)
@@ -396,7 +419,7 @@ export class GoroutineRunner {
   passRequestTo(goroutine: Address): void {
     this.needsOvertime = this.supervised === undefined
     if (this.#state.request !== 'all') return
-    this.#afterShields(() => runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine)))
+    this.afterShields(() => runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine)))
   }
   limitEndRequest(): void {
     const { cell } = this
@@ -411,7 +434,7 @@ export class GoroutineRunner {
     const reason = new TurnEnded(`the function of ${this.cell.address.id} has ended; await all work inside it`)
     if (!scope.isPending) scope.cancel(reason, () => this.#bodyAbort?.abort(reason))
   }
-  #afterShields(then: () => void): void {
+  afterShields(then: () => void): void {
     const shields = this.cell.turn?.shields
     if (shields === undefined) then()
     else shields.afterAll(then)
@@ -436,6 +459,8 @@ export class GoroutineRunner {
   finish(error: TroupeError | undefined): void {
     if (this.#grace !== undefined) this.cell.core.timers.clear(this.#grace)
     this.#cancelRequestLimit?.()
+    this.#cancelStallReport?.()
+    leaveProducers(this)
     if (this.supervised !== undefined) threadOf(this.cell).closeStages.trackJob(this.cell, false)
     this.#end?.abort(new TurnEnded(INCARNATION_ENDED))
     const outcome = this.#outcome
@@ -457,7 +482,7 @@ export class GoroutineRunner {
     const { task, ended } = go(host, what, rest)
     this.#started.add(task)
     this.#passRequestToTask(task)
-    if (this.stopped !== undefined) this.#afterShields(() => void task.stop())
+    if (this.stopped !== undefined) this.afterShields(() => void task.stop())
     const forget = (): void => void this.#started.delete(task)
     ended.then(forget, forget)
     return task

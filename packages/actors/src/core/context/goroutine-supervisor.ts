@@ -13,12 +13,14 @@ import { findSourceToHost } from '../behaviors/by-name.ts'
 import { allDefined, type BehaviorValue, body, source } from '../behaviors/definition.ts'
 import { withoutQuery } from '../behaviors/evaluations.ts'
 import type { Chan } from '../channels/channel.ts'
-import { type Channel, End } from '../channels/ends.ts'
+import { type Channel, End, Sender } from '../channels/ends.ts'
 import { failIfAbandoned } from '../channels/moves/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
 import { hasEarlierGoroutines, originOfCall, takeEarlierGoroutine } from '../supervision/started-goroutines.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
+import { isWanted } from '../supervision/recalled-services.ts'
+import { objectsIn } from '../values/objects-in.ts'
 import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type AdoptionAnswer, endOf, threadSupports } from './goroutine-adoption.ts'
@@ -83,10 +85,15 @@ export class SupervisedEntry {
   isOfStartedHook = false
   /** True while no run may start, because the actor has just arrived or is about to go. */
   isHeld = false
+  /** True once a shutdown has started it again (core/supervision/recalled-services.ts). */
+  isOnCall = false
+  #inputs: Chan[] | undefined = undefined
   /** How many runs in a row have failed soon after their start, and when the latest run has started. */
   failures = 0
   startedAt = -Infinity
   streams: Chan[] = []
+  /** The channels of `produce` among the arguments of that run. */
+  producedInputs: Chan[] = []
   cancelBackoff: (() => void) | undefined = undefined
   /** Set if a task waits. Resolves with undefined if the actor moves away first. */
   awaited: PromiseWithResolvers<Outcome | undefined> | undefined = undefined
@@ -99,6 +106,13 @@ export class SupervisedEntry {
   /** A run may learn only after its start that the mailbox was lost with a thread. That is no failure of its own. */
   get restarts(): boolean {
     return this.data.spec?.[2] === true || this.hasLostMailbox
+  }
+  /** The channels among its arguments, and its mailbox, to which others have sent during the shutdown. */
+  get wantedInputs(): Chan[] {
+    this.#inputs ??= [...objectsIn([this.data.spec?.[1], this.data.mailbox])].flatMap(end =>
+      end instanceof End && end.constructor !== Sender ? [End.chanOf(end)] : [],
+    )
+    return this.#inputs.filter(isWanted)
   }
   get hasLostMailbox(): boolean {
     const chan = this.data.mailbox && End.chanOf(this.data.mailbox)
@@ -208,6 +222,18 @@ export class GoroutineSupervisor {
   hold(): void {
     for (const entry of this.entries.values()) entry.isHeld = true
   }
+  recall(isAwaited: boolean): boolean {
+    let hasMore = false
+    for (const name of this.#queues.keys()) {
+      const entry = this.entries.get(name)
+      const { spec, run } = entry?.data ?? {}
+      if (!entry?.isHeld || spec === undefined || spec[4] === 'job' || run !== undefined) continue
+      if (entry.wantedInputs.length > 0 || (isAwaited && entry.restarts))
+        void this.#start(Object.assign(entry, { isOnCall: true, isHeld: false }))
+      else hasMore ||= entry.restarts
+    }
+    return hasMore
+  }
   onRunning(): void {
     this.#arrived = undefined
     for (const entry of this.entries.values()) {
@@ -283,8 +309,9 @@ export class GoroutineSupervisor {
         closeMailbox(data.mailbox!)
         data.mailbox = newMailbox(cell)
       }
-      const { address, streams } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
+      const { address, streams, inputs } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
       entry.streams = streams
+      entry.producedInputs = inputs
       const runner = core.directory.at(address)!.extra!.run as GoroutineRunner
       runner.supervised = entry
       entry.kind = spec[4]
@@ -366,6 +393,7 @@ export class GoroutineSupervisor {
     entry.data = { outcome: outcome ?? stoppedOutcome(this.#cell.address, name), isStopped: data.isStopped }
     entry.cancelBackoff?.()
     for (const chan of entry.streams.splice(0)) void failIfAbandoned(chan, this.#cell)
+    if (!isDeparted(this.#cell)) for (const { stream } of entry.producedInputs) stream!.report({ isKept: false })
     entry.awaited?.resolve(entry.data.outcome)
     // A run that is about to be stopped must not take this for the end of its input.
     if (!isDeparted(this.#cell)) void Promise.resolve(data.mailbox!).then(closeMailbox)

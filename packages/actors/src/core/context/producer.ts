@@ -1,15 +1,22 @@
 // `produce`: ties a channel to the goroutine that fills it, its **producer**.
 //
 // Invariants:
-// - The channel closes without an error only if the producer has returned, and was not stopped before.
+// - The channel closes without an error only if the producer has returned or run dry, and was not stopped before.
+// - A producer is stopped when the last goroutine with its receiver ends, unless other code has been given that.
+// - A request to end reaches a producer only through its channel, and only while the receiver is private.
 // - The producer's thread ends the channel, so the end follows the values. The starter's thread reports a producer that
 //   never began, and the channel's home one that is lost (core/channels/stream.ts).
-import { checkOptionKeys } from '../behaviors/definition.ts'
-import type { ChannelOptions } from '../channels/channel.ts'
+import { body, checkOptionKeys } from '../behaviors/definition.ts'
+import type { Chan, ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
-import { InvalidCall, SystemClosed } from '../errors.ts'
+import { STAGE_LIMIT_MS } from '../channels/select/draining.ts'
+import { cancelProducer, producerEnded } from '../channels/stream.ts'
+import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
+import { describeArguments } from '../supervision/argument-text.ts'
+import { askGoroutineToEnd } from '../supervision/cuts.ts'
+import { objectsIn } from '../values/objects-in.ts'
 import { threadOf as threadAt } from '../peers/thread-ids.ts'
-import { requestStop } from '../supervision/lifecycle.ts'
+import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { ownCodec } from '../values/sendable.ts'
 import { threadSupports } from './goroutine-adoption.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
@@ -23,6 +30,14 @@ type Go = (call: GoroutineCall, options: SpawnOptions) => Task
 
 const USAGE =
   'produce: pass a goroutine whose last parameter is a Sender, as in produce(write, prompt), or a function that calls one, as in produce(out => write(prompt, out))'
+
+const MISPLACED_OPTIONS =
+  'produce: after a goroutine come only its arguments; to give options, write produce(out => write(out), options)'
+const OPTION_KEYS: readonly string[] = ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[]
+/** How long a producer whose channel has been failed may go on, so that it can end by itself. */
+const FAILED_LIMIT_MS = 1_000
+/** How often a producer's last send is checked. After that send it also has this long to return. */
+const SEND_POLL_MS = 20
 
 /** A hidden last argument, which tells the goroutine's thread that it runs a producer. */
 class Output {
@@ -38,29 +53,83 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   if (typeof what !== 'function') throw new InvalidCall(USAGE)
   const core = threadOf(by)
   const [args, options] = goroutineOf(what) === undefined ? [[], rest[0] ?? {}] : [rest, {}]
-  checkOptionKeys('produce', options, ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[])
+  checkOptionKeys('produce', options, OPTION_KEYS)
+  if (endsWithOptions(what, args)) throw new InvalidCall(MISPLACED_OPTIONS)
   const { on, ...channelOptions } = options as ProduceOptions
   if (on !== undefined && !threadSupports(core, threadAt(core, on, 'produce'), 'producers'))
     throw new InvalidCall('produce: a producer needs a node with Troupe 0.7 or later; leave out on')
 
   const chan = core.channels.make(channelOptions)
   const [stream, sender] = [chan.ensureStream(), new Sender(chan, by.cell)]
-  stream.tieToThisThread()
+  const starter = by.cell?.extra?.run as GoroutineRunner | undefined
+  stream.tieToThisThread(true)
+  stream.holders = { count: starter ? 1 : 0, isTied: starter !== undefined }
   const call = (what as (...args: unknown[]) => unknown)(...args, sender)
   if (!(call instanceof GoroutineCall)) throw new InvalidCall(USAGE)
   const task = go(new GoroutineCall(call.goroutine, [...call.args, new Output(sender)]), { on })
+  if (!threadSupports(core, Task.addressOf(task).home, 'drainedProducers')) stream.handOn()
   // A producer on another node may outlive this system. But if that node is the one that closes, it may never begin.
   Task.observe(task).catch(
     (error: unknown) => (error instanceof SystemClosed && core.phase.isStopping) || stream.fail(error),
   )
+  if (starter !== undefined) {
+    const produced = (starter.produced ??= new Set()).add(chan)
+    // One that ends on request may leave values, which its starter must have the time to pass on.
+    void Promise.allSettled([Task.observe(task)]).then(() => starter.isAskedToEnd || produced.delete(chan))
+    starter.passRequestToProducer(chan)
+  }
   return new Receiver(chan, by.cell)
 }
+/** True if the last argument has only keys of options, and would take the place of the goroutine's sender. */
+function endsWithOptions(what: unknown, args: readonly unknown[]): boolean {
+  const last = args.at(-1)
+  const keys = last?.constructor === Object ? Object.keys(last) : []
+  return (
+    keys.length > 0 &&
+    keys.every(key => OPTION_KEYS.includes(key)) &&
+    goroutineOf(what)![body].length === args.length + 1
+  )
+}
+
+// ── the goroutines that read it ────────────────────────────────────────────────────────────────────────────────
+
+/** Counts a goroutine with these arguments as a holder of the receivers `inputs`, until it has `ended`. */
+export function followReader(inputs: Chan[], init: unknown[], ended: Promise<unknown>, isMember: boolean): void {
+  const output = init.at(-2)
+  const isStage = output instanceof Output
+  const followed = inputs.filter(({ stream }) => {
+    const { holders } = stream!
+    // Only the thread of `produce` counts. A stage or a member that starts elsewhere ends with a holder that it knows.
+    if (holders === undefined && !isStage && !isMember) stream!.handOn()
+    return holders && Object.assign(holders, { count: holders.count + 1, isTied: holders.isTied || isStage })
+  })
+  const released = Promise.allSettled([ended]).then(() => followed.filter(release))
+  if (isStage) End.chanOf(output.sender).stream!.inputsEnded = released.then(all => Promise.all(all.map(producerEnded)))
+}
+/** Called when a goroutine's function has ended with `result`. */
+export function leaveProducers({ produced }: GoroutineRunner, result?: unknown): void {
+  if (!produced?.size) return
+  for (const object of objectsIn(result)) if (object instanceof Receiver) End.chanOf(object).stream?.handOn()
+  for (const chan of produced) if (produced.delete(chan)) release(chan)
+}
+function release(chan: Chan): boolean {
+  const { holders, isPrivate } = chan.stream!
+  const isUnread = --holders!.count === 0 && holders!.isTied && isPrivate
+  if (isUnread && chan.core.channels.closed === undefined) cancelProducer(chan)
+  return isUnread
+}
+
+export const isOfCancelledProducer = (error: unknown): boolean =>
+  hasCause(error, cause => cause instanceof ActorStopped && cause.method === 'produce')
+
+// ── on its own thread ──────────────────────────────────────────────────────────────────────────────────────────
 
 /** If a goroutine's arguments end with an Output, removes it, ties its channel to the goroutine, and returns true. */
 export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {
   if (!(args.at(-1) instanceof Output)) return false
   const { cell } = runner
-  const stream = End.chanOf((args.pop() as Output).sender).ensureStream()
+  const chan = End.chanOf((args.pop() as Output).sender)
+  const stream = (runner.output = chan.ensureStream())
   stream.tieToThisThread()
   const stop = (): void => requestStop(cell, false)
   // Only a body that has begun can be interrupted.
@@ -70,10 +139,54 @@ export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {
       if (signal?.aborted === true) stop()
       else signal?.addEventListener('abort', stop)
     }
+    let [isLimited, hasFailed] = [false, false]
+    stream.onUpdate = () => {
+      const { status } = stream
+      if (!isAlive(cell)) return
+      if (status.isAskedToEnd) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
+      if (!isLimited && (isLimited = status.isLimited === true)) void limitProducer(runner)
+      if (!hasFailed && (hasFailed = status.failure !== undefined)) cell.core.later(FAILED_LIMIT_MS, stop)
+    }
+    stream.onUpdate()
   })
+  const end = (error: unknown): void => {
+    stream.onUpdate = undefined
+    if (chan.closed && chan.core.channels.closed === undefined) stream.report({ isRunning: false })
+    else if (error === undefined) stream.close()
+    else stream.fail(error)
+  }
   void runner.ended.then(
-    () => (runner.stopped === undefined ? stream.close() : stream.fail(runner.stopped)),
-    (error: unknown) => stream.fail(reasonOf(threadOf(cell), cell.address, error)),
+    () => end(runner.stopped),
+    (error: unknown) => end(reasonOf(threadOf(cell), cell.address, error)),
   )
   return true
+}
+
+/** True if a request to end has interrupted a producer's wait for input. The rest stays there, so nothing is missing. */
+export function hasRunDry({ output, stopped, isAskedToEnd }: GoroutineRunner, error: unknown): boolean {
+  if (output === undefined || stopped !== undefined || !isAskedToEnd || !(error instanceof Aborted)) return false
+  return (error.method === 'receive' || error.method === 'select') && isCausedBy(error, WorkCut)
+}
+
+/** Stops the first stage of a pipeline if it ignores its request to end, but not in the middle of a shield or a send. */
+async function limitProducer(runner: GoroutineRunner): Promise<void> {
+  const { cell } = runner
+  const core = threadOf(cell)
+  const inputs = [...describeArguments(core, runner.args).inputs, ...(runner.produced ?? [])]
+  const earlierStages = inputs.flatMap(({ stream }) => (stream?.isProduced === true ? [stream] : []))
+  // A stage that has just begun may not know the status of its input yet.
+  while (isAlive(cell) && earlierStages.some(({ status }) => status.version === 0)) await core.sleep(SEND_POLL_MS)
+  for (const stream of earlierStages) stream.askToEnd(true)
+  if (earlierStages.some(({ isPrivate }) => isPrivate)) return
+  await core.sleep(STAGE_LIMIT_MS)
+  const sends = [...(cell.extra!.waits ?? [])].filter(wait => wait.sends === true)
+  await new Promise<void>(resolve => runner.afterShields(resolve))
+  do await core.sleep(SEND_POLL_MS)
+  while (sends.some(({ listed }) => listed !== undefined))
+  runner.afterShields(() => {
+    runner.cut(
+      new WorkCut(`${cell.address.id} has ignored a request to end`, { actor: cell.address.id, ran: 'unknown' }),
+    )
+    requestStop(cell, false)
+  })
 }

@@ -46,6 +46,7 @@ import { GoroutineSupervisor } from './goroutine-supervisor.ts'
 import type { Chan } from '../channels/channel.ts'
 import { collectStreams } from '../channels/ends.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
+import { followReader } from './producer.ts'
 import { reasonOf } from './task.ts'
 
 export interface SpawnOptions {
@@ -85,7 +86,7 @@ interface Started {
   readonly address: Address
   readonly outcome: Promise<unknown>
 }
-export type StartedGoroutine = Started & { readonly streams: Chan[] }
+export type StartedGoroutine = Started & { readonly streams: Chan[]; readonly inputs: Chan[] }
 
 /**
  * The arguments of a spawn on another thread. Values that may contain instances of user classes are sent as encoded
@@ -209,16 +210,21 @@ export class Spawning {
     const isForOtherNode = parent === undefined && by !== undefined && by.address.birth >= FIRST_REMOTE_THREAD
     const owner = (anchor ?? run?.supervised) === undefined && !isForOtherNode ? run?.owner : by && ownerOf(by)
     const request: SpawnRequest = { call: 'go', behavior, init, options, by, parent, owner }
-    const [{ address, outcome }, streams] = collectStreams(() => this.#spawn(request))
+    const [{ address, outcome }, streams, inputs] = collectStreams(() => this.#spawn(request))
+    if (inputs.length > 0) {
+      if (!threadSupports(this.#core, address.home, 'drainedProducers'))
+        for (const chan of inputs) chan.stream!.handOn()
+      followReader(inputs, init, outcome, anchor !== undefined)
+    }
     for (const chan of streams) {
       const runner = this.#core.directory.at(address)?.extra!.run as GoroutineRunner | undefined
       const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(this.#core, address, error))
       chan.hasRemoteProducer ||= runner === undefined
-      void followProducer(chan, ended)
+      void followProducer(chan, address, ended)
     }
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
-    if (parent === undefined) return { address, outcome, streams }
+    if (parent === undefined) return { address, outcome, streams, inputs }
     const { directory, calls } = this.#core
     const child = directory.at(address)
     const parentCell = directory.at(parent)
@@ -236,7 +242,7 @@ export class Spawning {
       calls.childStarted(parent, address)
       outcome.then(forget, forget)
     }
-    return { address, outcome, streams }
+    return { address, outcome, streams, inputs }
   }
 
   restoreSupervisor(cell: Cell, wire: unknown): void {
@@ -255,7 +261,9 @@ export class Spawning {
   #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): LoadedBehavior {
     const core = this.#core
     // A node that is leaving the cluster refuses spawns, except by actors that stay on it and serve until it has left.
-    if (core.phase.isStoppingAll || parent?.extra?.resident !== true) checkOpen(core, call)
+    // Its `stopping` hooks may also need services.
+    const isForHooks = call === 'go' && core.phase.isStopping && core.closeStages.recalls.isActive
+    if (core.phase.isStoppingAll || !(parent?.extra?.resident || isForHooks)) checkOpen(core, call)
     if (call === 'spawn') refuseGoroutine(call, behavior)
     if (typeof behavior !== 'object' || behavior === null || behavior[source] === undefined) {
       throw new InvalidCall(notABehavior('spawn', behavior))

@@ -6,7 +6,7 @@ import type { Address } from '../actors/address.ts'
 import { flush } from '../actors/gate.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import { type Channel, collectStreams, type Sender } from '../channels/ends.ts'
+import type { Channel, Sender } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
 import { awaited } from '../keep-alive.ts'
@@ -28,7 +28,7 @@ import {
   type SupervisedEntry,
 } from './goroutine-supervisor.ts'
 import { GoroutineCall } from './goroutine.ts'
-import { closeMailbox, newMailbox } from './task.ts'
+import { closeMailbox, keptArguments, newMailbox } from './task.ts'
 import { watchForCycle } from './task-cycle.ts'
 import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 
@@ -77,7 +77,7 @@ export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unkno
   if (actor?.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
   const { goroutine } = call
   core.checkEarlyReply?.(cell, 'go', call.args)
-  const [args] = collectStreams(() => core.copyFor(call.args, actor, `${goroutine.name}: arguments`) as unknown[])
+  const args = keptArguments(core, call, actor)
   const plain = [goroutine.name, args, restart, fileOf(goroutine)] as const
   const spec: GoroutineSpec = kind === undefined ? plain : [...plain, kind]
   const key = queue === true ? queuedKey(core, localName) : localName

@@ -16,8 +16,8 @@ import {
   takeEarlierGoroutine,
 } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
-import { Channel } from '../channels/ends.ts'
-import type { Outcome } from '../channels/stream.ts'
+import { Channel, collectStreams } from '../channels/ends.ts'
+import { type Outcome, reportedErrors } from '../channels/stream.ts'
 import {
   ActorFault,
   type ActorId,
@@ -28,7 +28,7 @@ import {
   isLoss,
   TroupeError,
 } from '../errors.ts'
-import { parseGoArguments } from './goroutine.ts'
+import { type GoroutineCall, parseGoArguments } from './goroutine.ts'
 import { adopt } from './goroutine-adoption.ts'
 import { threadOf as threadAt } from '../peers/thread-ids.ts'
 import { flush } from '../actors/gate.ts'
@@ -134,7 +134,7 @@ export class Task {
   ): { task: Task; ended: Promise<unknown> } {
     const core = threadOf(cell)
     const mailbox = newMailbox(cell)
-    const copies = core.copyFor(args, cell, `${goroutine.name}: arguments`) as unknown[]
+    const copies = keptArguments(core, { goroutine, args }, cell)
     let origin = originOfCall(cell, goroutine.name, copies)
     const spawn = (): { address: Address; outcome: Promise<unknown> } => {
       const spawned = core.spawning.goroutine(cell, goroutine, [...copies, mailbox], options)
@@ -170,6 +170,17 @@ export class Task {
   }
 }
 
+/** Copies the arguments of a goroutine that may start again. Producers among them outlast its requests to end. */
+export function keptArguments(
+  core: ContextThread,
+  { goroutine, args }: GoroutineCall,
+  to: Cell | undefined,
+): unknown[] {
+  const [copies, , inputs] = collectStreams(() => core.copyFor(args, to, `${goroutine.name}: arguments`) as unknown[])
+  for (const { stream } of inputs) stream!.handOn(true)
+  return copies
+}
+
 /** Emits a `fault` event for a failure that no task waits for, unless it was reported elsewhere. */
 export function reportUnobserved(core: ContextThread, id: ActorId, error: unknown): void {
   if (error instanceof ActorStopped || isLoss(error) || error instanceof SystemClosed) return
@@ -180,7 +191,10 @@ export function reportUnobserved(core: ContextThread, id: ActorId, error: unknow
 
 /** Converts an internal failure into the error that `done` rejects with, such as the body's original exception. */
 export function reasonOf(core: ContextThread, { id, home }: Address, error: unknown): unknown {
-  if (error instanceof ActorFault && error.actor === id && error.method === 'body') return error.cause ?? error
+  if (error instanceof ActorFault && error.actor === id && error.method === 'body') {
+    if (error.cause instanceof Error) reportedErrors.add(error.cause)
+    return error.cause ?? error
+  }
   const about = { actor: id, method: 'body', ran: 'unknown' as const, cause: (error as Error).cause }
   // The loss error names the internal call that awaited the goroutine. Rebuild it to name the goroutine.
   if (isLoss(error)) return core.nodes.lossOf(home, what => `${id}: ${what}`, about)

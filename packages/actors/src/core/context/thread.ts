@@ -37,6 +37,8 @@ export interface ContextThread extends FailoverThread {
     ): Promise<unknown>
     settled(signal: AbortSignal): Promise<unknown>
   }
+  /** Says what a goroutine waits for, as `troupe waits` does. */
+  describeWaitsOf(goroutine: Cell): string
   log(cell: Cell, level: string, text: string, data: unknown): void
   readonly groups: FailoverThread['groups'] & {
     readonly spawned: { handle(behavior: BehaviorValue, name: string | undefined, owner: Cell): KeyedRefs }

@@ -1,7 +1,7 @@
 // One thread's part in closing a system. close.ts, on the main thread, starts each stage.
 //
 // The stages are: steps and jobs; shields; begin; stop and settle for each behavior with a `stopping` hook,
-// newest first; finish; cut off; close resources.
+// newest first; calls, and jobs again; cuts; finish; cut off; close resources.
 //
 // Invariants:
 // - While hooks run, all other actors still serve, so a hook can use them to save its state.
@@ -12,11 +12,13 @@ import { inMessage } from '../actors/display-names.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { resourcesOf } from '../resources.ts'
-import { cutGoroutine } from './cuts.ts'
+import { askGoroutineToEnd, cutGoroutine } from './cuts.ts'
 import { emptyThread, type Round } from './emptying.ts'
 import { HookMessages } from './hook-messages.ts'
 import { revoke } from '../turns/turns.ts'
 import { beginStopping, requestStop, stopped } from './lifecycle.ts'
+import { RecalledServices } from './recalled-services.ts'
+import { withTimeout } from '../timeout.ts'
 import { stopAll } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 
@@ -30,7 +32,11 @@ export type CloseRequest =
   /** The thread starts no more steps of workflows, and replies once those under way have ended or were aborted. */
   | { readonly stage: 'steps'; readonly withinMs: number }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
-  | { readonly stage: 'jobs'; readonly until: number; readonly movedUntil: number }
+  | { readonly stage: 'jobs'; readonly until: number; readonly movedUntil: number; readonly isLast: boolean }
+  /** The thread replies when its recalled services have read what they were sent: with true, if it has any. */
+  | { readonly stage: 'calls'; readonly until: number }
+  /** The thread cuts the jobs that are left. The reply is true if this shutdown has cut a job, a shield or a step. */
+  | { readonly stage: 'cuts' }
   /** The thread stops its jobs, services and goroutines with open shields, and replies when they need no actor any more. */
   | { readonly stage: 'shields'; readonly until: number }
   /** Begins the close. The reply lists this thread's behaviors with `stopping` hooks, and their stop order (rank). */
@@ -79,9 +85,12 @@ export class CloseStages {
   #progress = 0
   /** True from the stage `jobs` on: a supervised goroutine that ends is not followed by another. */
   endsJobs = false
+  hasCutWork = false
+  readonly recalls: RecalledServices
 
   constructor(core: SupervisionThread) {
     this.#core = core
+    this.recalls = new RecalledServices(core)
   }
 
   // ── what the life cycle reports ───────────────────────────────────────────────────────────────────────────────
@@ -147,7 +156,14 @@ export class CloseStages {
       case 'steps':
         return this.#finishSteps(request.withinMs)
       case 'jobs':
+        if (request.isLast) this.recalls.end()
         return this.#finishJobs(request.until, request.movedUntil)
+      case 'calls':
+        return this.recalls.drain(request.until)
+      case 'cuts':
+        this.recalls.end()
+        this.cutJobs()
+        return this.hasCutWork
       case 'shields':
         return this.#finishShields(request.until)
       case 'begin':
@@ -173,12 +189,17 @@ export class CloseStages {
 
   async #finishSteps(ms: number): Promise<void> {
     this.#core.phase.advance('finishSteps')
+    const cancel = ms === Infinity ? undefined : this.#core.later(ms, () => (this.hasCutWork = true))
     await Promise.all([...this.#hooked].flatMap(({ extra }) => extra?.transactions?.steps?.finish(ms) ?? []))
+    cancel?.()
   }
 
   async #finishJobs(until: number, movedUntil: number): Promise<boolean> {
     const { directory, platform } = this.#core
-    if (!this.endsJobs) for (const { extra } of directory) extra?.supervisor?.hold()
+    if (!this.endsJobs) {
+      for (const { extra } of directory) extra?.supervisor?.hold()
+      void this.recalls.begin()
+    }
     this.endsJobs = true
     let hadJobs = false
     const isAwaited = ({ extra }: Cell): boolean => extra!.run!.successor === undefined || platform.now() < movedUntil
@@ -193,7 +214,9 @@ export class CloseStages {
   async #finishShields(until: number): Promise<void> {
     const { directory, platform, routes } = this.#core
     // Unshielded jobs that have outlasted the stage `jobs` are left to `cutJobs`, which reports them.
-    const due = (): Cell[] => [...this.#shielded, ...(this.endsJobs ? [] : this.#jobs)]
+    const due = (): Cell[] =>
+      [...this.#shielded, ...(this.endsJobs ? [] : this.#jobs)].filter(cell => !this.recalls.isOnCall(cell))
+    if (!this.endsJobs) void this.recalls.begin()
     for (let cells = due(); cells.length > 0 && platform.now() < until; cells = due()) {
       for (const cell of cells) {
         if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
@@ -202,17 +225,19 @@ export class CloseStages {
         requestStop(cell, false)
       }
       await this.#core.sleep(SHIELD_POLL_MS)
+      this.hasCutWork ||= platform.now() >= until && cells.some(({ extra }) => extra!.waits?.hasShields)
     }
   }
   /** Reports the jobs that have outlasted the stage `jobs`, as their goroutines are about to be stopped. */
   cutJobs(): void {
     for (const cell of this.endsJobs ? this.#core.directory : [])
-      if (cell.extra?.run?.supervised !== undefined && cell.status === 'running')
+      if (cell.extra?.run?.supervised !== undefined && cell.status === 'running' && !this.recalls.isOnCall(cell))
         cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
   }
 
   /** Prepares for the stop of all remaining actors, by a close or by a leave. */
   beginLastStage(): void {
+    this.recalls.end()
     this.#startHooks()
     // Pinned actors of a leaving node serve for a while yet, and start keys for that.
     if (this.#core.phase.isRetired) this.#stoppedRanks.clear()
@@ -249,6 +274,8 @@ export class CloseStages {
     this.#stoppedRanks.add(rank)
     const tops = new Set([...this.#hooked].filter(cell => !stopsLast(cell)).map(topOf))
     const chosen = [...tops].filter(top => rankOf(top) === rank)
+    const services = chosen.flatMap(treeOf).filter(cell => cell.extra?.run?.supervised && this.recalls.isOnCall(cell))
+    if (services.length > 0) await this.#finishServices(services, graceMs)
     for (const top of chosen) {
       for (const cell of treeOf(top)) if (cell.extra?.run !== undefined) requestStop(cell, false)
       const ended = stopped(top, false).then(() => void this.#stopping.delete(top))
@@ -259,6 +286,14 @@ export class CloseStages {
     })
     await Promise.all(chosen.flatMap(top => this.#stopping.get(top) ?? []))
     cancel()
+  }
+
+  /** Lets recalled services finish their jobs before their own actors stop. */
+  async #finishServices(services: readonly Cell[], ms: number): Promise<void> {
+    for (const cell of services) askGoroutineToEnd(cell, SYSTEM_ENDS)
+    await withTimeout(this.#core, ms, Promise.allSettled(services.map(({ extra }) => extra!.run!.ended)))
+    for (const cell of services)
+      if (this.endsJobs && cell.status === 'running') cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
   }
 
   async #flush(threads: readonly number[]): Promise<void> {

@@ -39,6 +39,8 @@ export interface Ending {
   readonly actorsOn: (thread: number) => number
   /** The actors that the stages have cut off so far. */
   readonly cutOff: CutOff[]
+  /** Called if the shutdown has cut a job, a shield or a step. */
+  readonly onWorkCut: () => void
   /** True once a close has taken over from this leave. */
   readonly isOvertaken: () => boolean
 }
@@ -65,6 +67,7 @@ export async function stopActors(core: SupervisionThread, ending: Ending): Promi
   else if (hadHooks) await close.finishSteps()
   await close.finishShields()
   if (hadHooks || close.hasHooks) await close.stopHooked()
+  else await close.finishCalls()
   await close.finish()
   const unnamed = hadHooks || close.hasHooks ? await close.cutOff('all') : 0
   await close.closeResources()
@@ -139,14 +142,14 @@ export class Close {
    * Lets supervised goroutines finish their jobs while all actors still serve. Those whose actors have moved were asked
    * earlier, and have until `movedUntil`.
    */
-  async finishJobs(movedUntil = Infinity): Promise<void> {
+  async finishJobs(movedUntil = Infinity, isLast = false): Promise<void> {
     const { platform } = this.#core
     const { jobsMs, silenceMs } = this.#times
     const until = platform.now() + jobsMs
     const givesUp: GivesUp = (_, waiting) => platform.now() > until || this.#areSilent(waiting, silenceMs)
     // A job may start another on a thread that has answered already.
     for (let hadJobs = this.#ending.finishesJobs; hadJobs && platform.now() < until;) {
-      const answers = await this.#ask<boolean>(this.threads, { stage: 'jobs', until, movedUntil }, givesUp)
+      const answers = await this.#ask<boolean>(this.threads, { stage: 'jobs', until, movedUntil, isLast }, givesUp)
       hadJobs = [...answers.values()].includes(true)
     }
   }
@@ -167,11 +170,30 @@ export class Close {
     const ranked = [...(await this.#stage<Ranked[]>({ stage: 'begin' })).values()].flat()
     const ranks = [...new Set(ranked.map(([rank]) => rank))].sort((a, b) => b - a)
     for (const rank of ranks) {
-      if (this.#times.totalMs === 0) return
+      if (this.#times.totalMs === 0) break
       await this.#stage({ stage: 'stop', rank, graceMs: this.#times.turnsMs.hooks })
       const senders = ranked.filter(([other]) => other >= rank).map(([, behavior]) => behavior)
       await this.#settle(senders)
+      if (rank !== ranks.at(-1)) await this.#drainServices()
     }
+    await this.finishCalls()
+  }
+  /** Lets the services that were recalled for steps, jobs and hooks finish that work, and notes what was cut. */
+  async finishCalls(): Promise<void> {
+    const { endsJobs, recalls } = this.#core.closeStages
+    if (recalls.isActive && (await this.#drainServices())) await this.finishJobs(Infinity, true)
+    if (!endsJobs) return
+    const answers = await this.#askAnswering<boolean>({ stage: 'cuts' })
+    if ([...answers.values()].includes(true)) this.#ending.onWorkCut()
+  }
+  async #drainServices(): Promise<boolean> {
+    const until = this.#core.platform.now() + this.#times.callsMs
+    return [...(await this.#askAnswering<boolean>({ stage: 'calls', until })).values()].includes(true)
+  }
+  /** Runs a short stage, for which a thread that does not answer is not worth the time of later ones. */
+  #askAnswering<Answer>(request: CloseRequest): Promise<Map<number, Answer>> {
+    const threads = this.#responsive.filter(thread => !this.#areSilent([thread], this.#times.silenceMs))
+    return this.#ask(threads, request, (_, waiting) => this.#areSilent(waiting, this.#times.silenceMs))
   }
   /**
    * Waits until the hooks' messages are handled. Repeats until no thread has any, because messages may be forwarded.

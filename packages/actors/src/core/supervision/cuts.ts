@@ -104,6 +104,19 @@ export function askGoroutineToEnd(cell: Cell, why: string, reachesAll = false): 
   )
 }
 
+/** Each goroutine's stall is described once, as that searches the whole thread. */
+const stalled = new WeakSet<object>()
+/** Warns of a goroutine that a shield keeps from ending after a move. It is not cut, as its job may just be long. */
+export function reportStall(cell: Cell, describeWaits: () => string): void {
+  const { protocol } = cell.address
+  if (stalled.has(protocol)) return
+  stalled.add(protocol)
+  const what = `the goroutine '${protocol.name}' of '${layersIn(ownerOf(cell).protocol).at(-1)!.name}' has not ended 30 s after a move`
+  const advice =
+    'its next start waits for it. If it sends to a stage that has ended, let that stage read until its channel is closed'
+  threadOf(cell).stateChecks.warnOnce(cell, `${what}, and waits in a ctx.shield for ${describeWaits()}; ${advice}`)
+}
+
 /** The errors of groups whose members have all been asked to end. A goroutine that throws one has left no job itself. */
 export const harmlessEnds: WeakSet<object> = new WeakSet()
 
@@ -126,7 +139,8 @@ export function ownerOf({ address, parent, extra }: Cell): Address {
 
 export function reportCut(cell: Cell, work: WorkKind, isRenewed = false, warning?: string): void {
   if (managesOwnWork(cell)) return
-  const { cuts, stateChecks, phase } = threadOf(cell)
+  const { cuts, stateChecks, phase, closeStages } = threadOf(cell)
+  closeStages.hasCutWork ||= !phase.isStaying && cell.extra?.run?.supervised !== undefined
   if (!phase.isStaying) noteCutHolder(cell, 'cut')
   const owner = ownerOf(cell)
   cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })

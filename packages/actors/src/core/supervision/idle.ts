@@ -95,16 +95,22 @@ function hasWorkingChildren(cell: Cell): boolean {
 
 function owesReplies(cell: Cell): boolean {
   const owed = cell.extra?.owedReplies
-  if (owed === undefined) return false
+  if (owed !== undefined) void forgetAnsweredAsks(cell)
+  return owed !== undefined && owed.size > 0
+}
+/** Removes the owed replies that nobody awaits any more: those of this thread at once, the others after a round trip. */
+export function forgetAnsweredAsks(cell: Cell): Promise<unknown> {
+  const owed = cell.extra!.owedReplies!
   const { platform, asks, calls } = threadOf(cell)
+  const answers: Promise<void>[] = []
   for (const [thread, numbers] of owed.byThread()) {
     const keep = (waiting: readonly number[]): void => {
       for (const number of numbers) if (!waiting.includes(number)) owed.delete(thread, number)
     }
     if (thread === platform.thread) keep(numbers.filter(number => asks.find(number) !== undefined))
-    else void calls.openAsks(thread, numbers).then(keep)
+    else answers.push(calls.openAsks(thread, numbers).then(keep))
   }
-  return owed.size > 0
+  return Promise.all(answers)
 }
 
 function isInTurn({ turn, extra }: Cell): boolean {

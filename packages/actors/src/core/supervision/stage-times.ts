@@ -36,6 +36,8 @@ export interface StageTimes {
   readonly promisesMs: number
   /** What goroutines get for their jobs, and again for shields. Even after the deadline, an idle one has time to return. */
   readonly jobsMs: number
+  /** What recalled services get for reading the values that steps, jobs and hooks have sent them. */
+  readonly callsMs: number
   /** What the steps of workflows get, and how much longer their threads get for storing the runs. */
   readonly stepsMs: number
   readonly storingRunsMs: number
@@ -72,6 +74,7 @@ export const MIN_STEP_MS = 1_000
 /** The least time for the store, so that a batch in flight can end. */
 export const MIN_STORE_MS = 250
 const MIN_JOBS_MS = 100
+const MAX_CALLS_MS = 2_000
 const MAX_CHANNELS_MS = 2_000
 const OVERTIME_MS = 3_000
 const MAX_STEPS_RESERVE_MS = 2_000
@@ -96,6 +99,7 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
     workMs: workLimitOf(leftMs),
     promisesMs: leftMs === Infinity ? workLimitOf(leftMs) : leftMs * 0.9,
     jobsMs: Math.max(workLimitOf(leftMs), isFirm ? MIN_JOBS_MS : CLOSE_GRACE_MS),
+    callsMs: Math.min(MAX_CALLS_MS, totalMs / 4),
     stepsMs: isFirm ? leftMs - stepsReserveMs : STALL_TIMEOUT_MS,
     storingRunsMs: stepsReserveMs / 2,
     silenceMs: Math.min(ANSWER_TIMEOUT_MS / 2, totalMs / 10),

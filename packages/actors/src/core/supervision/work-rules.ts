@@ -34,7 +34,8 @@ export function actionOf(cell: Cell, operation: Operation): Action {
   const action = ACTIONS[roleOf(cell)][operation]
   if (action !== 'ask to end') return action
   const { supervised, successor } = cell.extra!.run!
-  if (operation === 'jobs') return supervised === undefined ? 'stay' : action
+  if (operation === 'jobs')
+    return supervised === undefined || cell.core.closeStages.recalls.isOnCall(cell) ? 'stay' : action
   if (successor === undefined || successor.thread === cell.core.platform.thread) return 'wait'
   return operation === 'upgrade' || successor.thread >= FIRST_REMOTE_THREAD ? action : 'wait'
 }

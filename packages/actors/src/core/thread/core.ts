@@ -56,6 +56,7 @@ import { Sites } from '../peers/sites.ts'
 import { Sources } from '../behaviors/by-name.ts'
 import { OrderBarriers } from '../cluster/order-barriers.ts'
 import { Stalls } from '../cluster/stalls.ts'
+import { describeWaits, listWaiting } from './waiting.ts'
 import { Spawning } from '../context/spawn.ts'
 import type { ActorThread } from '../actors/thread.ts'
 import { FirstStates } from '../groups/first-states.ts'
@@ -335,6 +336,10 @@ export class Core extends Messaging implements BalanceThread {
     // A listener may run at once, and what it tells must not be taken back with the turn that has caused the event.
     if (this.divertsTell === undefined) this.platform.emit(event, data)
     else runAs(this.platform, { transaction: null }, () => this.platform.emit(event, data))
+  }
+  describeWaitsOf(goroutine: Cell): string {
+    const waiting = listWaiting(this, ({ protocol }) => protocol.name).find(({ cell }) => cell === goroutine)
+    return describeWaits(waiting?.waitsFor ?? [])
   }
   log(cell: Cell, level: string, text: string, data: unknown): void {
     this.emit('log', { ...identify(cell.address), level, text, data: this.failures.portable(data) })

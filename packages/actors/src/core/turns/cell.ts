@@ -230,10 +230,11 @@ export class Cell implements LiveActor {
 
   /**
    * Records a deferred reply that the actor owes, which keeps it from being stopped as idle. Only children are stopped
-   * that way, so other actors skip the record.
+   * that way, and a shutdown looks at it to recall services. Other actors skip the record.
    */
   owesReply(thread: number, ask: number): void {
-    if (this.parent !== undefined) (this.ensureExtra().owedReplies ??= new OwedReplies()).add(thread, ask)
+    if ((this.parent ?? this.extra?.supervisor) !== undefined)
+      (this.ensureExtra().owedReplies ??= new OwedReplies()).add(thread, ask)
   }
   gaveReply(thread: number, ask: number): void {
     this.extra?.owedReplies?.delete(thread, ask)

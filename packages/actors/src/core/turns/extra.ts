@@ -94,12 +94,22 @@ interface Body {
   readonly owner: Address | undefined
   /** Set if the goroutine has a `localName`. */
   readonly supervised:
-    | { readonly name: string; readonly restarts: boolean; readonly isOfStartedHook: boolean }
+    | {
+        readonly name: string
+        readonly restarts: boolean
+        readonly isOfStartedHook: boolean
+        readonly isOnCall: boolean
+        readonly kind: 'job' | 'service' | undefined
+        readonly wantedInputs: readonly object[]
+      }
     | undefined
   /** True once the function of a supervised goroutine has returned. Its turn lasts until its own goroutines end. */
   readonly awaitsDescendants: boolean
   /** After the end of its function: true unless it was stopped, cut, or has returned early on request. */
   readonly hasEndedByItself: boolean
+  /** Set for a goroutine of `produce`: its channel's stream. */
+  readonly output: object | undefined
+  readonly ended: Promise<unknown>
   /** Aborted when the goroutine's actor has stopped. */
   readonly endSignal: AbortSignal
   /** Set if a later run of `started` has adopted it: the thread of its actor (core/context/goroutine-adoption.ts). */
@@ -136,6 +146,8 @@ interface Supervisor {
   toWire(): [name: string, { readonly spec?: unknown }][]
   /** Starts no more runs, until the actor has run `started` again. */
   hold(): void
+  /** In a shutdown: starts the ended services that are needed. Returns true if `isAwaited` would start further ones. */
+  recall(isAwaited: boolean): boolean
   onArrived(): void
   onRunning(): void
   onMoved(to: number): void

@@ -65,6 +65,8 @@ export class Shutdown {
   cluster: ClusterMember | undefined
   /** Set once the process ends for another reason than a call of the program. */
   cause: 'signal' | 'idle' | undefined
+  /** True if a leave or a signal has cut a job, a shield or a step. */
+  hasCutWork = false
   readonly #core: Core
   readonly #process: ClosingProcess
   readonly #system: Sends
@@ -215,7 +217,18 @@ export class Shutdown {
   }
   #ending(deadline: Deadline, finishesJobs: boolean, isOvertaken: () => boolean): Ending {
     const { threads, hooksOn, actorsOn, onActorsStopped } = this.#process
-    return { deadline, finishesJobs, threads, hooksOn, actorsOn, onActorsStopped, cutOff: this.#cutOff, isOvertaken }
+    const onWorkCut = (): void => void (this.hasCutWork = true)
+    return {
+      onWorkCut,
+      deadline,
+      finishesJobs,
+      threads,
+      hooksOn,
+      actorsOn,
+      onActorsStopped,
+      cutOff: this.#cutOff,
+      isOvertaken,
+    }
   }
 }
 

@@ -4,8 +4,8 @@
 //
 // Invariants:
 // - The sequence ends by the deadline. A stage that hangs or fails leaves time for the later ones.
-// - The exit code is 0 only if no stage has failed or was cut off, the deadline has cost no actor its state, and no
-//   other node still needs this one's disk.
+// - The exit code is 0 only if no stage has failed or was cut off, no job or step was cut, the deadline has cost no actor
+//   its state, and no other node still needs this one's disk.
 // - An expulsion skips to the close, because no other node answers any more.
 import { once } from 'node:events'
 import type { Server } from 'node:net'
@@ -97,6 +97,7 @@ export class ExitSequence {
     await this.#stage('closing', after ? this.#times.closeLimitMs : this.remainingMs, () =>
       shutdown.close(shutdown.cluster?.isExpelled ? {} : { deadline: this.#times.shutdownMs }),
     )
+    if (shutdown.hasCutWork) this.#process.fail()
     if (after) await this.#stage("the function 'after'", this.remainingMs, () => this.#options.after?.())
   }
 

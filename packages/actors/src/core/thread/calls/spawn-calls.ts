@@ -78,11 +78,15 @@ export const spawnCalls = {
   markUnfinished: byAll(['ref', 'text'], (core, [ref, channel]: [ActorRef, string]) => {
     void onceSpawned(cellOf(core, ref), cell => markUnfinished(cell, channel))
   }),
-  askToEnd: byAll(['ref'], (core, [ref]: [ActorRef]) => {
-    void onceSpawned(
-      cellOf(core, ref),
-      cell => cell?.extra?.run && askGoroutineToEnd(cell, 'the work that it is part of must end', true),
-    )
+  /** Only the threads of one node pass `whom`. */
+  askToEnd: byAll(['ref'], (core, [ref, whom]: [ActorRef, 'its service'?]) => {
+    void onceSpawned(cellOf(core, ref), cell => {
+      const run = cell?.extra?.run
+      if (cell === undefined || run === undefined) return
+      if (whom === undefined) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
+      else if (run.supervised?.kind === 'service') askGoroutineToEnd(cell, 'a thread of its goroutines is replaced')
+      else if (run.owner && cell.parent) core.calls.askServiceToEnd(cell.parent)
+    })
   }),
   followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) => {
     void onceSpawned(cellOf(core, ref), cell => followGoroutine(cell, end))

@@ -1,0 +1,235 @@
+// How long a producer lives, what a request to end does to it, and how its errors are reported.
+import {
+  type Channel,
+  type GoContext,
+  goroutine,
+  node,
+  type Produced,
+  type Receiver,
+  select,
+  type Sender,
+  thread,
+} from '@troupe/actors'
+import { describe, expect, test } from 'vitest'
+import { call, codeOf, owner } from './owner.ts'
+import { note, notes, pause, reports, staged } from './stage.ts'
+
+const naturals = goroutine(import.meta, 'naturals', async (ctx, out: Sender<number>) => {
+  try {
+    for (let n = 0; ; n++) await ctx.sleep(10).then(() => out.send(n))
+  } finally {
+    await ctx.shield(() => ctx.sleep(300))
+    note('closed')
+  }
+})
+type Ends = { from: Receiver<number>; out: Sender<number> }
+const READS: Record<string, (ctx: GoContext, ends: Ends) => Promise<unknown>> = {
+  'throws before it reads': () => Promise.reject(new Error('down')),
+  'returns after one receive': (_ctx, { from }) => from.receive(),
+  'is left while it selects': async (_ctx, { from, out }) => {
+    for (;;) await select({ next: from.receiving() }).then(() => out.send(1))
+  },
+  'lets a group read': (ctx, { from }) => ctx.goAll([call(() => from.receive())]),
+}
+
+describe.for([thread(0), thread(1), node('b')])('on %j', on => {
+  test.for(Object.entries(READS))('a stage that %s stops its source, and cancel() waits for that', ([, read]) =>
+    staged(async sim => {
+      const from = sim.produce(naturals)
+      await sim.sleep(100)
+      const values = sim.produce<number>(out => call(read, { from, out }), { on })
+      await values.receive().catch(() => {})
+      await values.cancel()
+      expect(notes).toEqual(['closed'])
+    }),
+  )
+  test('a source runs on until the last of its stages has ended', () =>
+    staged(async sim => {
+      const from = sim.produce(naturals)
+      const [short, long] = ['returns after one receive', 'is left while it selects'].map(name =>
+        sim.produce<number>(out => call(READS[name]!, { from, out }), { on }),
+      )
+      await Array.fromAsync(short!)
+      for (let count = 0; count < 40; count++) await long!.receive()
+      expect(notes).toEqual([])
+      await long!.cancel()
+      expect(notes).toEqual(['closed'])
+    }))
+  test('a plain goroutine that has read a header leaves the source to the program', () =>
+    staged(async sim => {
+      const from = sim.produce(naturals)
+      const header = call((_ctx, values: Receiver<number>) => values.receive(), from)
+      await sim.go(header, { on }).done
+      await sim.sleep(1_000)
+      expect([await from.receive(), notes]).toEqual([{ value: 1 }, []])
+    }))
+  test('a producer whose channel is failed is stopped, and cancel() waits for that', () =>
+    staged(async sim => {
+      const failing = async (ctx: GoContext, out: Sender<number>): Promise<void> => {
+        out.fail(new RangeError('broken'))
+        await ctx.sleep(60_000).catch(() => note('stopped'))
+      }
+      const values = sim.produce<number>(out => call(failing, out), { on })
+      await expect(values.receive()).rejects.toThrow('broken')
+      await values.cancel()
+      expect(notes).toEqual(['stopped'])
+    }))
+  test("goAll rejects with a member's own error, and not with the stop of the producer that it has left", () =>
+    staged(async sim => {
+      const load = async (ctx: GoContext, rows: Receiver<number>): Promise<void> => {
+        let isFailing = false
+        try {
+          for await (const row of rows) if ((isFailing = row === 5)) throw new RangeError('row 5')
+        } finally {
+          if (isFailing) await ctx.sleep(1_000)
+        }
+      }
+      const rows = sim.produce(naturals)
+      await expect(sim.goAll([call(load, rows), call(load, rows)], { on })).rejects.toThrow('row 5')
+    }))
+  test('an error is one fault, however many goroutines pass it on', () =>
+    staged(async sim => {
+      const copy = async (_ctx: GoContext, { from, out }: Ends): Promise<void> => {
+        for await (const n of from) await out.send(n)
+      }
+      const broken = sim.produce<number>(() => call(() => Promise.reject(new RangeError('broken'))), { on })
+      const last = [1, 2].reduce(from => sim.produce<number>(out => call(copy, { from, out }), { on }), broken)
+      const group = call(
+        (ctx, from: Receiver<number>) => ctx.goAll([call((_, values: typeof from) => values.receive(), from)]),
+        last,
+      )
+      await expect(sim.go(group).done).rejects.toThrow('broken')
+      await sim.sleep(500)
+      expect(reports).toEqual(['stop'])
+    }))
+})
+
+test.for(['job', 'service', undefined] as const)(
+  'a producer ends with the goroutine of kind %s that has started it',
+  kind =>
+    staged(async sim => {
+      const ref = await sim.spawn(owner)
+      const task = await ref.ask.start(
+        codeOf(ctx => ctx.produce(naturals).receive()),
+        kind ? { kind } : {},
+      )
+      expect([await task.done, notes, reports]).toEqual([{ value: 0 }, ['closed'], []])
+    }),
+)
+test('a producer outlasts a goroutine that returns its receiver', () =>
+  staged(async sim => {
+    const values = (await sim.go(call(async ctx => ctx.produce(naturals))).done) as Produced<number>
+    await sim.sleep(1_000)
+    expect([await values.receive(), notes]).toEqual([{ value: 0 }, []])
+  }))
+test("a producer among a service's arguments outlasts a failed run, and ends with the service", () =>
+  staged(async sim => {
+    const consume = codeOf(async (_ctx, jobs: Receiver<number>) => {
+      for await (const job of jobs) if (job < 3 && notes.push(job) === 2) throw new Error('a bad job')
+    })
+    const task = await (await sim.spawn(owner)).ask.start(consume, { kind: 'service' }, sim.produce(naturals))
+    await sim.sleep(3_000)
+    await task.stop().then(() => sim.sleep(1_000))
+    expect([notes, reports]).toEqual([[0, 1, 2, 'closed'], ['restart']])
+  }))
+
+describe('when a service moves', () => {
+  const moved = (body: (ctx: GoContext) => Promise<unknown>, forMs: number): Promise<void> =>
+    staged(async sim => {
+      const code = codeOf(ctx =>
+        notes.includes('ran') ? Promise.resolve(note('again')) : body(ctx).finally(() => note('ran')),
+      )
+      const ref = await sim.spawn(owner, [[code, { kind: 'service' }]], { on: node('b') })
+      await sim.sleep(100)
+      await ref.move(node('a')).then(() => sim.sleep(forMs))
+      notes.push(...reports)
+    })
+  const download = async (ctx: GoContext, out: Sender<number>): Promise<void> => {
+    for (const part of [1, 2]) await pause(500, ctx.signal).then(() => out.send(part))
+  }
+  const readDownload = (ctx: GoContext): Promise<void> =>
+    Array.fromAsync(ctx.produce<number>(out => call(download, out))).then(note)
+
+  test('a producer that ignores its signal is stopped, without a warning', async () => {
+    await moved(ctx => Array.fromAsync(ctx.produce(naturals).values({ signal: ctx.signal })), 3_000)
+    expect(notes).toEqual(['closed', 'ran', 'again'])
+  })
+  test('a producer in a shield sends all its values', async () => {
+    await moved(ctx => ctx.shield(() => readDownload(ctx)), 2_000)
+    expect(notes).toEqual([[1, 2], 'ran', 'again'])
+  })
+  test('an aborted download does not look complete', async () => {
+    const sleeping = async (ctx: GoContext): Promise<void> => ctx.sleep(500, { signal: ctx.signal })
+    await moved(ctx => Array.fromAsync(ctx.produce(out => call(sleeping, out))).then(note), 1_000)
+    expect(notes).toEqual(['ran', 'again'])
+  })
+  test('workers that pass a token around give up at their signal', async () => {
+    const work = async (ctx: GoContext, tokens: Channel<number>): Promise<void> => {
+      for await (const token of tokens.values({ signal: ctx.signal }))
+        await ctx.sleep(50).then(() => tokens.send(token))
+    }
+    await moved(async ctx => {
+      const tokens = ctx.channel<number>({ capacity: 1 })
+      await tokens.send(1)
+      await ctx.goAll([call(work, tokens), call(work, tokens)])
+    }, 1_000)
+    expect(notes).toEqual(['ran', 'again'])
+  })
+  test('stages with long shielded jobs lose none', async () => {
+    type Stage = { from: Channel<number>; to?: Channel<number> | undefined }
+    const stage = async (ctx: GoContext, { from, to }: Stage): Promise<void> => {
+      for await (const n of from.values({ signal: ctx.signal }))
+        await ctx.shield(() => ctx.sleep(5_000).then(() => (to ? to.send(n) : note(n))))
+    }
+    await moved(async ctx => {
+      const [a, b, c] = [1, 0, 1].map(capacity => ctx.channel<number>({ capacity }))
+      await a!.send(7)
+      await ctx.goAll([call(stage, { from: c! }), call(stage, { from: b!, to: c }), call(stage, { from: a!, to: b })])
+    }, 17_000)
+    expect(notes).toEqual([7, 'ran', 'again'])
+  })
+  test('a shield that still waits after 30 s is logged once, and is not cut', async () => {
+    await moved(
+      ctx =>
+        ctx.shield(() =>
+          ctx
+            .channel()
+            .send(1, { deadline: 100_000 })
+            .catch(() => {}),
+        ),
+      110_000,
+    )
+    expect(notes).toEqual([
+      'ran',
+      'again',
+      expect.stringMatching(/'scripted' of 'owner' has not ended 30 s .* for a select/),
+    ])
+  })
+})
+
+test('a service that moves takes no more jobs from a channel that a goroutine outside its run has made', () =>
+  staged(async sim => {
+    const consume = codeOf(async (ctx, jobs: Receiver<number>) => {
+      note('start')
+      for await (const _ of jobs.values({ signal: ctx.signal })) await ctx.sleep(100)
+    })
+    const main = async (ctx: GoContext): Promise<void> => {
+      const jobs = ctx.channel<number>({ capacity: 100 })
+      while (jobs.trySend(1));
+      await ctx.spawn(owner, [[consume, { kind: 'service' }, jobs.receiver]]).move(thread(0))
+      await ctx.sleep(500)
+    }
+    await sim.go(call(main), { on: thread(1) }).done
+    expect(notes).toEqual(['start', 'start'])
+  }))
+
+test('produce refuses options after a goroutine', () =>
+  staged(async sim => {
+    // @ts-expect-error options need the form produce(out => naturals(out), options)
+    expect(() => sim.produce(naturals, { capacity: 1 })).toThrow('to give options, write')
+    const sized = goroutine(import.meta, 'sized', (_, { capacity }: { capacity: number }, out: Sender<number>) =>
+      out.send(capacity),
+    )
+    expect(await Array.fromAsync(sim.produce(sized, { capacity: 1 }))).toEqual([1])
+    await sim.produce<number>(naturals).cancel()
+  }))

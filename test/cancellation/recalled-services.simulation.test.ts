@@ -1,0 +1,121 @@
+// A shutdown starts a service again for those who call its actor, and its exit code says whether it has cut work.
+import { behavior, type Channel, type Context, type GoContext, type Later, type Ref, thread } from '@troupe/actors'
+import { workflow } from '@troupe/actors/persistent'
+import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
+import { describe, expect, test } from 'vitest'
+import { call, codeOf, owner } from './owner.ts'
+import { note, notes } from './stage.ts'
+
+type Write = { line: string; reply?: Later<void> }
+type State = { writes: Channel<Write>; options: { kind?: 'service'; restart?: true } }
+
+async function writeAll(ctx: GoContext, writes: Channel<Write>): Promise<void> {
+  for await (const { line, reply } of writes.values({ signal: ctx.signal })) {
+    await ctx.shield(() => ctx.sleep(100).then(() => note(line)))
+    reply?.resolve()
+  }
+}
+const definition = {
+  state: (init: State) => init,
+  started: (ctx: Context<State>) =>
+    void ctx.go(call(writeAll, ctx.state.writes), { localName: 'write', ...ctx.state.options }),
+  handlers: {
+    async write(ctx: Context<State>, line: string) {
+      const reply = ctx.later<void>()
+      await ctx.state.writes.send({ line, reply })
+      return reply
+    },
+    enqueue: (ctx: Context<State>, line: string) => ctx.state.writes.send({ line }),
+    status: () => 'up',
+  },
+}
+const archive = behavior(import.meta, { ...definition, name: 'archive' })
+const tidyArchive = behavior(import.meta, { ...definition, name: 'tidy archive', stopping: () => note('stopping') })
+const meter = behavior(import.meta, {
+  name: 'meter',
+  state: (init: { target: Ref<typeof archive>; how: 'write' | 'enqueue' | 'status' }) => init,
+  handlers: {},
+  async stopping({ state: { target, how } }) {
+    for (const line of ['a', 'b']) await (how === 'status' ? target.ask.status() : target.ask[how](line))
+  },
+})
+
+let clock: Simulation
+const slow = workflow(import.meta, { name: 'slow', run: ctx => ctx.step('wait', () => clock.sleep(3_600_000)) })
+
+const sigterm = (sim: Simulation): Promise<number> => sim.leaveOnSignal({ deadline: 20_000 }).then(() => sim.sigterm())
+const spawnArchive = (sim: Simulation, options: State['options'] = { kind: 'service' }, code = archive) =>
+  sim.spawn(code, { writes: sim.channel<Write>({ capacity: 100 }), options }, { on: thread(1) })
+
+describe.for([0, 1])('with %i nodes', nodes => {
+  const staged = (run: (sim: Simulation) => Promise<void>): Promise<void> => {
+    const logged = (sim: Simulation): Promise<void> => {
+      notes.length = 0
+      return run((clock = sim).on('log', ({ text }) => note(text)).on('fault', ({ error }) => note(error)))
+    }
+    return nodes === 0 ? simulate(1, logged) : simulateNodes(1, cluster => logged(cluster.system('a')), { nodes })
+  }
+
+  describe.for(['SIGTERM', 'leave', 'close'] as const)('%s', way => {
+    const end = (sim: Simulation): Promise<unknown> => (way === 'SIGTERM' ? sigterm(sim) : sim[way]())
+    test.for([
+      ['write', { kind: 'service' }],
+      ['write', { restart: true }],
+      ['enqueue', { kind: 'service' }],
+      ['enqueue', {}],
+    ] as const)('lets a hook %s through a goroutine with %j', ([how, options]) =>
+      staged(async sim => {
+        await sim.spawn(meter, { target: await spawnArchive(sim, options), how })
+        await end(sim)
+        // A plain close stops a goroutine without a kind together with its actor.
+        expect(notes).toEqual(
+          way === 'close' && how === 'enqueue' && !('kind' in options) ? expect.arrayContaining(['a']) : ['a', 'b'],
+        )
+      }),
+    )
+    test("lets the service write before its own actor's hook runs", () =>
+      staged(async sim => {
+        await sim.spawn(meter, { target: await spawnArchive(sim, undefined, tidyArchive), how: 'enqueue' })
+        await end(sim)
+        expect(notes).toEqual(['a', 'b', 'stopping'])
+      }))
+  })
+
+  test('a call that is still queued at SIGTERM is answered', () =>
+    staged(async sim => {
+      const job = codeOf((_ctx, target: Ref<typeof archive>) =>
+        Promise.all(['a', 'b', 'c'].map(line => target.ask.write(line))),
+      )
+      await sim.spawn(owner, [[job, { kind: 'job' }, await spawnArchive(sim)]])
+      await sim.sleep(50)
+      expect([await sigterm(sim), notes]).toEqual([0, ['a', 'b', 'c']])
+    }))
+  test('a call that does not need the service leaves its backlog alone', () =>
+    staged(async sim => {
+      const target = await spawnArchive(sim)
+      await sim.spawn(meter, { target, how: 'status' })
+      await target.ask.write('answered')
+      await Promise.all(Array.from({ length: 50 }, () => target.ask.enqueue('queued')))
+      expect(await sigterm(sim)).toBe(0)
+      expect(notes.length).toBeLessThan(6)
+    }))
+
+  test.for<[string, (sim: Simulation) => Promise<unknown>]>([
+    ['a job', sim => sim.spawn(owner, [[codeOf(ctx => ctx.sleep(3_600_000)), { kind: 'job' }]], { on: thread(1) })],
+    [
+      'a shield',
+      async sim =>
+        void sim.go(
+          call(ctx => ctx.shield(() => ctx.sleep(3_600_000))),
+          { on: thread(1) },
+        ),
+    ],
+    ['a step', async sim => (await sim.spawn(sharded(slow, { shards: 1 }))).at('one').ask.start()],
+  ])('SIGTERM exits with 1 if it cuts %s', ([, start]) =>
+    staged(async sim => {
+      await start(sim).then(() => sim.sleep(500))
+      expect(await sigterm(sim)).toBe(1)
+    }),
+  )
+})
