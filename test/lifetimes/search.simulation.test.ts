@@ -4,7 +4,9 @@ import { seedsFrom } from '../harness/first-seed.ts'
 import { execute } from './execute.ts'
 import { generate } from './generate.ts'
 import type { Step } from './program.ts'
-import { explain, rulesBrokenIn } from './search.ts'
+import { executePipeline } from './pipelines/execute.ts'
+import { generatePipeline } from './pipelines/generate.ts'
+import { explain, explainPipeline, rulesBrokenIn } from './search.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 300)
 /** Seeds that have shown faults. They always run. */
@@ -32,6 +34,10 @@ const KNOWN_SEEDS = {
     4_753,
   ],
   explicit: [48, 89, 137, 969, 2_989, 4_782, 13_943_358, 24_555_221],
+  pipelines: [
+    7, // an upgrade must not cut a stage that runs on another thread than its service
+    35,
+  ],
 }
 
 describe.for(['named', 'explicit'] as const)('in the %s style', style => {
@@ -43,6 +49,15 @@ describe.for(['named', 'explicit'] as const)('in the %s style', style => {
     expect(rule && (await explain(program, rule))).toBeUndefined()
   })
 })
+
+test.for([...new Set([...KNOWN_SEEDS.pipelines, ...seedsFrom(1, SEEDS)])])(
+  'the pipeline of seed %i loses no job or call',
+  async seed => {
+    const pipeline = generatePipeline(seed)
+    const record = await executePipeline(pipeline)
+    expect(record.violations, explainPipeline(pipeline, record)).toEqual([])
+  },
+)
 
 test.for([0, 1])("a leave waits for a goroutine that another node's goroutine has left on thread %i", async thread => {
   const left: Step = { do: 'go', on: ['b', thread], isAwaited: false, body: [{ do: 'sleep', ms: 3_000 }] }
