@@ -12,14 +12,22 @@ interface Grant {
 export class Checker {
   readonly violations: string[] = []
   readonly #longestLists = new Map<string, readonly number[]>()
+  readonly #restartable = new Set<string>()
   readonly #grants: Grant[] = []
+
+  /** The operator has deleted `group` with its keys, or, without it, has given up the groups on lost disks. */
+  mayRestart(group = ''): void {
+    for (const name of this.#longestLists.keys()) if (name.startsWith(group)) this.#restartable.add(name)
+    if ('locks'.startsWith(group)) this.#grants.length = 0
+  }
 
   /** Each write appends a unique number and returns the whole list, so one of any two replies must extend the other. */
   appended(group: string, list: readonly number[]): void {
     const longest = this.#longestLists.get(group) ?? []
     const fork = list.findIndex((write, at) => at < longest.length && write !== longest[at])
     const lists = `${group} had [${longest.join()}] and answers [${list.join()}]`
-    if (fork === 0) this.violations.push(`started empty: ${lists}`)
+    if (fork === 0 && this.#restartable.delete(group)) this.#longestLists.set(group, list)
+    else if (fork === 0) this.violations.push(`started empty: ${lists}`)
     else if (fork > 0) this.violations.push(`lost write: ${lists}`)
     else if (new Set(list).size < list.length) this.violations.push(`repeated write: ${lists}`)
     else if (list.length > longest.length) this.#longestLists.set(group, list)

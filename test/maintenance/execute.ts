@@ -8,6 +8,7 @@ import {
   simulateWithDisks,
   startHosts,
 } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+import { problemsIn, type Step, stepFor } from './advice.ts'
 import { application, type Call } from './application.ts'
 import { Checker } from './checker.ts'
 import { describeOperation, type Ending, type Group, type Interruption, type Operation, type Plan } from './plan.ts'
@@ -21,6 +22,9 @@ const CALL_DEADLINE_MS = 1_500
 /** All simulated nodes know of a start or a stop after this time. */
 const GOSSIP_MS = 50
 const POLL_MS = 100
+/** The nodes have counted the replicas again this long after a change. */
+const RECOUNT_MS = 7_000
+const MAX_ADVICE_STEPS = 20
 
 type Trace = (at: number, source: string, text: string) => void
 type Move = (system: Simulation, options: ReplicaMoveOptions) => Promise<unknown>
@@ -33,6 +37,7 @@ export async function execute(plan: Plan, print?: (line: string) => void): Promi
   let current: Operation | undefined
   const run = async (cluster: SimulatedNodes): Promise<void> => {
     const execution = new Execution(cluster, plan, checker, trace)
+    void execution.watchForFalseAlarms()
     await execution.requireAnswers()
     for (current of operations) {
       await execution.perform(current)
@@ -80,6 +85,9 @@ class Execution {
   readonly #restorers = new Map<string, () => void>()
   readonly #groups: Group[]
   #writes = 0
+  /** True until a node stops, and again once the operator has followed all advice. */
+  #isHealthy = true
+  #addedNodes = 0
 
   constructor(cluster: SimulatedNodes, plan: Plan, checker: Checker, trace: Trace) {
     this.#cluster = cluster
@@ -125,10 +133,25 @@ class Execution {
 
   async finish(): Promise<void> {
     this.#trace('»', 'final checks')
-    if (this.#plan.operator === 'careless') return await this.#tryCalls([...this.#groups, ...this.#plan.busyGroups])
+    if (this.#plan.operator === 'careless') {
+      await this.#tryCalls([...this.#groups, ...this.#plan.busyGroups])
+      await this.#followAdvice()
+    }
     await this.#awaitRepair()
+    this.#isHealthy = true
     this.#newKey()
     await this.requireAnswers()
+    this.#isHealthy = false
+  }
+
+  async watchForFalseAlarms(): Promise<void> {
+    for (; this.#checker.violations.length === 0; await this.#clock.sleep(POLL_MS)) {
+      const [first] = this.#isHealthy ? problemsIn(this.#systems) : []
+      if (first?.severity === 'error') this.#checker.violations.push(`false alarm: ${first.text}`)
+    }
+  }
+  get #systems(): Map<string, Simulation> {
+    return new Map(this.#running.keys().map(node => [node, this.#cluster.system(node)]))
   }
 
   // ── the operator ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -143,6 +166,7 @@ class Execution {
   async #stop(node: string, how: Ending): Promise<void> {
     const system = this.#cluster.system(node)
     this.#running.delete(node)
+    this.#isHealthy = false
     if (how === 'kill') system.crash()
     else
       await this.#require(`the ${how} of ${node}`, this.#outcome(node, how, system[how]({ deadline: SHORT_WAIT_MS })))
@@ -173,6 +197,38 @@ class Execution {
     if (by === 'abort') return controller.abort()
     await this.#stop(from, 'kill')
     await this.#start(from)
+  }
+  /** Obeys `troupe problems` until it shows none. Each node that is down may or may not have its disk. */
+  async #followAdvice(): Promise<void> {
+    const hasDisk = new Set('abcdefghijklmnop'.split('').filter(() => this.#random.chance(0.3)))
+    const canStart = (node: string): boolean => hasDisk.has(node) && !this.#running.has(node)
+    for (let steps = 0; ; steps++) {
+      await this.#clock.sleep(RECOUNT_MS)
+      const [problem] = problemsIn(this.#systems)
+      if (problem === undefined) return
+      if (steps === MAX_ADVICE_STEPS) throw new Error(`the advice does not help: ${problem.text}. ${problem.advice}`)
+      const step = stepFor(problem, canStart)
+      this.#trace('»', `${problem.text}: ${JSON.stringify(step)}`)
+      await this.#require(`the advice for '${problem.text}'`, this.#obey(step), 5 * TIME_LIMIT_MS)
+    }
+  }
+  async #obey(step: Step): Promise<void> {
+    const system = this.#cluster.system(this.#anyNode())
+    if (step.do === 'wait') return
+    if (step.do === 'delete') {
+      this.#checker.mayRestart(step.group)
+      await system.deleteReplicated(step.group)
+    } else if (step.do === 'start') for (const node of step.nodes) await this.#start(node)
+    else if (step.do === 'accept loss') {
+      this.#checker.mayRestart()
+      for (const node of step.nodes) await system.acceptLoss(node)
+    } else
+      for (const node of step.nodes) {
+        await this.#start(String.fromCharCode('z'.charCodeAt(0) - this.#addedNodes++))
+        await system.decommission(node)
+      }
+    // a plain group that is gone must be spawned again
+    for (const [node, one] of this.#systems) this.#running.set(node, application(one, this.#plan, this.#checker))
   }
   /** Waits until every node reports that all groups have all their replicas. Calls no group. */
   async #awaitRepair(): Promise<void> {

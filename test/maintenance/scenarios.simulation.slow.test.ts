@@ -322,3 +322,67 @@ test('decommission moves a single replica, but does not forget a gone node that 
     },
     { replicas: 1 },
   ))
+
+test('deleteReplicated deletes all keys, also on a node that returns or is restored, and the name can be used again', () =>
+  withKeys(async s => {
+    const other = await s.on('a').spawn(replicated(tally), undefined, { name: 'tally2' })
+    await other.ask.add()
+    const restoreB = copyDisk('b')
+    await s.add('b', ['k0'])
+    await s.kill('c')
+    expect(await s.on('b').deleteReplicated('tally')).toEqual({ deleted: 4 })
+    expect([await s.stored('ab'), await s.on('a').deleteReplicated('tally')]).toEqual([[1, 1], { deleted: 0 }])
+    expect([await s.add('a', ['k0']), await s.add('b', ['k0']), await other.ask.add()]).toEqual([[1], [2], 2])
+
+    await s.start('c')
+    expect([await s.stored('c'), await s.add('c', ['k0', 'k1'])]).toEqual([[1], [3, 1]])
+    await s.sleep(10_000)
+    await s.kill('b')
+    restoreB()
+    await s.start('b')
+    await s.sleep(20_000)
+    expect(await s.stored('abc')).toEqual([3, 3, 3])
+    expect(s.on('b').health().replicas).toMatchObject({ groups: 3, underReplicated: 0 })
+    expect(await s.add('b', ['k0', 'k1'])).toEqual([4, 2])
+  }))
+
+test.for([0, 2, 4, 6, 8, 12, 20])('a deletion whose node is killed after %i ms leaves all keys or none', ms =>
+  withKeys(async s => {
+    s.on('a')
+      .deleteReplicated('tally')
+      .catch(() => {})
+    await s.on('b').sleep(ms)
+    await s.kill('a')
+    await s.start('a')
+    await s.sleep(20_000)
+    expect((await s.stored('abc')).join()).toMatch(/^(0,0,0|4,4,4)$/)
+    await s.on('b').deleteReplicated('tally')
+    expect(await s.stored('abc')).toEqual([0, 0, 0])
+  }),
+)
+
+test.for([true, false])(
+  'refs of a deleted group reach the one that takes its name, each call once (durable: %s)',
+  durable =>
+    withKeys(async s => {
+      const open = (node: string) => s.on(node).spawn(replicated(tally, { name: 'plain', durable }))
+      const [onA, onB] = [await open('a'), await open('b')]
+      for (const ref of [onA, onB, onB, onA]) await ref.ask.add()
+      expect(await s.on('c').deleteReplicated('plain')).toEqual({ deleted: 1 })
+      await expect(onA.ask.add()).rejects.toMatchObject({ code: 'no-quorum' })
+      const onC = await open('c')
+      const counts: number[] = []
+      for (const ref of [onC, onB, onA, onC, onB, onA]) counts.push(await ref.ask.add())
+      expect(counts).toEqual([1, 2, 3, 4, 5, 6])
+    }),
+)
+
+test('the progress of a rebalance counts down once, although it takes several plans', () =>
+  withKeys(async s => {
+    for (const node of 'defghi') await startHosts(await s.cluster.join(node))
+    await s.sleep(1_000)
+    const seen: ReplicaProgress[] = []
+    const { moved } = await s.on('a').rebalanceReplicas({ onProgress: progress => seen.push(progress) })
+    expect(moved).toBeGreaterThan(KEYS.length)
+    expect(seen.map(one => one.moved + one.remaining)).toEqual(seen.map(() => moved))
+  }))

@@ -14,6 +14,8 @@ const KNOWN_SEEDS = new Map([
   [155, /decommission a.*decommission b.*decommission c.*stop d,e,f/],
   [604, /stop a,b,c,d,e,f leave; start f,e,d; call all/],
   [19, /restore disk a.*restore disk b.*restore disk c/],
+  [70, /restore disk a.*erase disk b.*restore disk a/],
+  [94, /erase disk a.*erase disk b.*erase disk c/],
   [77, /copy disk e.*erase disk e.*restore disk e/],
   [352, /start d,e,f.*erase disk a.*erase disk b.*erase disk c/],
   [417, /rebalance.*erase disk a.*erase disk b.*erase disk c/],

@@ -27,6 +27,7 @@ const TITLES: Readonly<Record<ProblemKind, string>> = {
   'unavailable-groups': 'Groups down',
   'uncounted-groups': 'Missing disks',
   'missing-replicas': 'Missing node',
+  'unimported-group': 'Missing behavior',
   'held-lock': 'Held lock',
   'stuck-run': 'Stuck run',
   'failed-runs': 'Failed runs',

@@ -230,6 +230,13 @@ export const ACTIONS: readonly Command[] = [
     question: ({ node }) =>
       `Give up the lost disk of node ${node}? Groups and keys that existed only on lost disks start from their initial state.`,
   }),
+  commandFor('deleteReplicated', {
+    name: 'delete-replicated',
+    takes: ['GROUP'],
+    summary: 'delete a replicated group and its keys',
+    input: ({ args }) => ({ group: args[0]! }),
+    question: ({ group }) => `Delete the replicated group ${group} and all its keys, on all nodes and for good?`,
+  }),
   recover,
   commandFor('breakLock', {
     name: 'break-lock',

@@ -2,6 +2,7 @@
 //
 // Invariant: wrong usage is refused before anything is sent to a dashboard.
 import { parseArgs, type ParseArgsOptionsConfig } from 'node:util'
+import { troupeVersion } from '../core/peers/release.ts'
 import { InspectError, type InspectErrorCode, type Inspector } from '../inspect/api.ts'
 import { connect } from '../inspect/client.ts'
 import { runningDashboards } from '../inspect/running.ts'
@@ -58,6 +59,9 @@ const EXIT_OF_ERROR: Readonly<Record<InspectErrorCode, ExitCode>> = {
   unreachable: EXIT.unreachable,
 }
 
+/** How the dashboards of all releases refuse a request that they do not know (inspect/inputs.ts). */
+const UNKNOWN_REQUEST = /^(there is no (view|action)|(view|action) \w+: it has no) '/
+
 export async function run(argv: readonly string[], terminal: Terminal): Promise<ExitCode> {
   try {
     const named = commandIn(argv)
@@ -70,12 +74,23 @@ export async function run(argv: readonly string[], terminal: Terminal): Promise<
     const call = invocationOf(command, rest, terminal)
     if (call.flag('help')) return showHelp(helpOf(command), terminal)
     checkCount(command, call.args.length)
-    return await command.run(call)
+    return await command.run(call).catch(async (error: unknown) => {
+      throw await blameOldDashboard(error, call)
+    })
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof InspectError)) throw error
     new Output(terminal, false).remark(error.message)
     return error instanceof CommandError ? error.exitCode : EXIT_OF_ERROR[error.code]
   }
+}
+
+/** The command asks only for views, actions and fields that its own release has. A dashboard that lacks one is older. */
+async function blameOldDashboard(error: unknown, call: Invocation): Promise<unknown> {
+  if (!(error instanceof InspectError && UNKNOWN_REQUEST.test(error.message))) return error
+  const { nodes } = await call.inspector().view('nodes')
+  const { node, release } = nodes.find(({ self }) => self)!
+  const text = `node ${node} runs Troupe ${troupeVersion(release)}, which is too old for this command: upgrade it, or choose another node with --pid or --url`
+  return new InspectError(error.code, text)
 }
 
 function showHelp(text: string, { stdout }: Terminal): ExitCode {

@@ -10,6 +10,8 @@ import { clear } from './catalog.ts'
 import type { Segments } from './segments.ts'
 import type { Journal, JournalItem } from './journal.ts'
 
+/** A compaction on request is worth its writes if the store is this many times the size of its live values. */
+const WASTEFUL_RATIO = 1.25
 /** The bytes of live values that compaction rewrites with each batch, so that it delays other writes little. */
 const REWRITE_BYTES_PER_BATCH = 1 << 18
 
@@ -19,6 +21,8 @@ export class Cleaner {
   #victim: Segment | undefined = undefined
   /** The number of the newest segment at the last check that found nothing to compact. */
   #lastCheckedSegment = 0
+  /** The segments up to this number are compacted, however much of the store is live. */
+  #forcedUpTo = 0
 
   constructor(segments: Segments, journal: Journal) {
     this.#segments = segments
@@ -37,15 +41,24 @@ export class Cleaner {
     this.#victim = undefined
     return this.take()
   }
+  /** Compacts all present segments, from the next batch on, unless that would free little. */
+  compactAll(): void {
+    const { last, size, catalog } = this.#segments
+    if (last === undefined || size < WASTEFUL_RATIO * catalog.liveBytes) return
+    this.#forcedUpTo = last.number
+    this.#journal.endsSegment = true
+  }
   /** Abandons the current compaction, because the disk was full and the last records were not stored. */
   stop(): void {
     this.#victim = undefined
-    this.#lastCheckedSegment = 0
+    this.#lastCheckedSegment = this.#forcedUpTo = 0
   }
 
   #choose(): Segment | undefined {
     const { oldest, last, size, catalog } = this.#segments
-    if (oldest === undefined || oldest === last || last?.number === this.#lastCheckedSegment) return undefined
+    if (oldest === undefined || oldest === last) return undefined
+    if (oldest.number <= this.#forcedUpTo) return oldest
+    if (last?.number === this.#lastCheckedSegment) return undefined
     if (size > 2 * (catalog.liveBytes + this.#journal.limit)) return oldest
     this.#lastCheckedSegment = last!.number
     return undefined

@@ -49,6 +49,8 @@ export class Journal {
   readonly #segments: Segments
   /** The size in bytes at which a segment is full. It grows with the number of logs. */
   limit: number
+  /** True if the next batch must begin a new segment, so that the present one can be compacted. */
+  endsSegment = false
   /** True if a commit marker, an empty batch that proves the previous one was synced, follows the last batch. */
   hasCommitMarker = false
   #markerEnd = 0
@@ -96,7 +98,8 @@ export class Journal {
   }
   append(items: readonly JournalItem[], done: Done): void {
     const { last, catalog, mark, isClosed } = this.#segments
-    const isFull = last === undefined || last.size >= this.limit || (last.size > 0 && isClosed)
+    const isFull = last === undefined || last.size >= this.limit || (last.size > 0 && (isClosed || this.endsSegment))
+    this.endsSegment = false
     const segment = isFull ? this.#segments.begin() : last
     const isNew = segment.size === 0
     if (isNew) {

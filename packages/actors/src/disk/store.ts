@@ -195,6 +195,10 @@ export class Store {
     this.#forget(replica)
     this.trust(replica)
   }
+  /** Frees the space of what was forgotten. It begins with the next write, and goes on in the background. */
+  compact(): void {
+    this.#cleaner.compactAll()
+  }
   /** Removes the "restored from a copy" mark that `doubt` has set, once the log is known to be up to date. */
   trust(replica: string): void {
     this.#forget(restoredMarkerOf(replica))

@@ -48,6 +48,8 @@ export interface Actions {
   rebalanceReplicas: { input: { detach?: boolean }; result: ReplicasMoved }
   /** Gives up the groups that existed only on lost disks, such as that of `node`. */
   acceptLoss: { input: { node: string }; result: Done }
+  /** Deletes a replicated group and its keys for good, on all nodes. */
+  deleteReplicated: { input: { group: string }; result: Done }
   /**
    * For a cluster that has lost its majority for good: closes the system of `node`, which must be the one that answers,
    * and marks its disk. Its next start founds a new cluster from that disk alone.

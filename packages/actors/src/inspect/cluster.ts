@@ -8,7 +8,7 @@
 //   this node has closed or was expelled.
 import { threadId } from 'node:worker_threads'
 import { nameOf } from '../core/peers/thread-ids.ts'
-import { RELEASE } from '../core/peers/release.ts'
+import { RELEASE, troupeVersion } from '../core/peers/release.ts'
 import type { HubQuestions, MembersWire, MemberWire } from '../runtime/hub/inspection.ts'
 import { type Answer, answerOf, Endpoint, type Failure, HUB_ENDPOINT } from '../runtime/inspection/endpoint.ts'
 import { NodeAgent, type ThreadAnswerWire } from '../runtime/inspection/node-agent.ts'
@@ -124,7 +124,7 @@ export class Cluster {
 
   /** Asks the hub of a node. */
   async tryNode<Q extends keyof HubQuestions>(
-    { id, state }: MemberWire,
+    { id, state, release }: MemberWire,
     name: Q,
     args: HubQuestions[Q]['args'],
     withinMs = NODE_TIMEOUT_MS,
@@ -135,7 +135,9 @@ export class Cluster {
     const answer: Answer = await (this.#agent === undefined
       ? this.endpoint.ask(HUB_ENDPOINT, { name: id, args: question, timeoutMs: timeoutMs + NODE_TIMEOUT_MS })
       : answerOf(() => this.#agent!.answer(question)))
-    return answer as never
+    if (name !== 'threads' || !('value' in answer)) return withVersion(answer, release) as never
+    const threads = answer.value as readonly ThreadAnswerWire[]
+    return { value: threads.map(one => ({ ...one, answer: withVersion(one.answer, release) })) }
   }
 
   /** Asks all threads of all nodes, or of the one that is named. */
@@ -196,6 +198,12 @@ export class Cluster {
     this.#agent?.close()
     this.endpoint.close()
   }
+}
+
+/** Names the release of a node as the reason why it does not know a question. */
+function withVersion(answer: Answer, release: number): Answer {
+  if ('value' in answer || answer.code !== 'old-release') return answer
+  return { ...answer, message: `it runs Troupe ${troupeVersion(release)}, which is too old for this; upgrade it` }
 }
 
 export const hasEnded = ({ state }: Pick<MemberWire, 'state'>): boolean => state === 'down' || state === 'left'

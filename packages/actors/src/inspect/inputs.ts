@@ -83,6 +83,7 @@ const INPUTS: { readonly [N in ActionName]: Fields<ActionInput<N>> } = {
   decommission: { node: name, detach: optional(flag) },
   rebalanceReplicas: { detach: optional(flag) },
   acceptLoss: { node: name },
+  deleteReplicated: { group: name },
   recover: { node: name },
   breakLock: {
     server: name,

@@ -29,7 +29,15 @@ import { allUnanswered } from './format.ts'
 import { groupsView, locksView, readersView, shardsView } from './group-views.ts'
 import { checkInput, checkQuery } from './inputs.ts'
 import { followLogs } from './logs.ts'
-import { acceptLoss, canStopView, moveReplicas, moveView, replicasView, replicatedKeysView } from './maintenance.ts'
+import {
+  acceptLoss,
+  canStopView,
+  deleteReplicated,
+  moveReplicas,
+  moveView,
+  replicasView,
+  replicatedKeysView,
+} from './maintenance.ts'
 import { backup, down, drain, recover } from './node-actions.ts'
 import { nodesView } from './node-views.ts'
 import type { LogLineWire } from './probe/event-log.ts'
@@ -175,6 +183,7 @@ export class ClusterInspector implements Inspector {
       decommission: ({ node, detach }) => moveReplicas(cluster, this, node, detach),
       rebalanceReplicas: ({ detach }) => moveReplicas(cluster, this, null, detach),
       acceptLoss: ({ node }) => acceptLoss(cluster, node),
+      deleteReplicated: ({ group }) => deleteReplicated(cluster, group),
       recover: ({ node }) => recover(cluster, node),
       breakLock: input => breakLock(cluster, input),
       resume: target => runs.resume(target),
@@ -235,6 +244,7 @@ export class ClusterInspector implements Inspector {
       actors: lists.flatMap(({ actors }) => actors),
       groups: groups.groups,
       safety: replicas.safety,
+      stalled: replicas.stalled ?? [],
       locks: locks.locks,
       readers: readers.readers,
       stuckRuns: stored.stuckRuns,

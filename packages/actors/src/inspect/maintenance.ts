@@ -2,15 +2,19 @@
 //
 // Invariant: the work goes to the node that has imported the most hosts, so the dashboard's own node needs none. That
 // node refuses if it lacks one (system/cluster/maintenance.ts).
+import { supports } from '../core/peers/release.ts'
 import { describeUnanswered, type Done, InspectError, type Inspector, type ReplicasMoved } from './api.ts'
 import type { Cluster, ThreadPlace } from './cluster.ts'
 import { followMove } from './follow-move.ts'
+import { plural } from './format.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
-import type { CanStopView, MoveView, ReplicaSafety, ReplicasView, ReplicatedKeysView, Views } from './views.ts'
+import { safetyIn } from './replica-problems.ts'
+import type { CanStopView, MoveView, ReplicasView, ReplicatedKeysView, Views } from './views.ts'
 
 /** How long a node may take to ask all others about their replicas. A client gives a view 15 s. */
 const SURVEY_TIMEOUT_MS = 9_000
-const ACCEPT_LOSS_TIMEOUT_MS = 60_000
+/** A change may first wait for another one (system/cluster/maintenance.ts). */
+const CHANGE_TIMEOUT_MS = 120_000
 
 type Taken<V> = Promise<Omit<V, 'at'>>
 
@@ -20,19 +24,15 @@ export async function replicasView(cluster: Cluster): Taken<ReplicasView> {
     cluster.askAll('replicatedShardGroups', null),
   ])
   const reports = answers.flatMap(({ node, value }) => (value?.health ? [{ node, ...value.health }] : []))
-  // A node that has just started has not counted yet.
-  const [best] = reports.toSorted((a, b) => Number(b.caughtUp) - Number(a.caughtUp) || b.groups - a.groups)
+  const stalled = [...new Set(answers.flatMap(({ value }) => value?.stalled ?? []))]
   return {
-    safety: best === undefined ? null : safetyIn(best),
+    safety: safetyIn(reports),
+    ...(stalled.length > 0 && { stalled }),
     nodes: reports.map(({ node, behind, caughtUp }) => ({ node, behind, caughtUp })),
     moves: answers.flatMap(({ node, value }) => value?.moves.map(move => ({ ...move, runsOn: node })) ?? []),
     shardedGroups: [...new Set(sharded.answers.flatMap(({ value }) => value))].toSorted(),
     unanswered,
   }
-}
-function safetyIn(report: ReplicaSafety): ReplicaSafety {
-  const { groups, underReplicated, withoutMajority, examples, missingNodes, uncountedOn } = report
-  return { groups, underReplicated, withoutMajority, examples, missingNodes, uncountedOn }
 }
 
 export async function canStopView(cluster: Cluster, node: string): Taken<CanStopView> {
@@ -73,16 +73,37 @@ export async function moveView(cluster: Cluster, { runsOn, from }: Views['move']
 }
 
 export async function acceptLoss(cluster: Cluster, node: string): Promise<Done> {
-  if (await cluster.askOne(await chooseNode(cluster), 'acceptLoss', { node }, ACCEPT_LOSS_TIMEOUT_MS))
+  if (await cluster.askOne(await chooseNode(cluster), 'acceptLoss', { node }, CHANGE_TIMEOUT_MS))
     return { message: `The cluster no longer waits for the disk of node ${node}. Never start a node from that disk.` }
   throw new InspectError('not-found', `nothing waits for a lost disk of '${node}', so nothing was changed`)
 }
 
-/** Chooses the main thread that does the work. Among equals it avoids `leaving`, and prefers the dashboard's node. */
+export async function deleteReplicated(cluster: Cluster, group: string): Promise<Done> {
+  const { deleted } = await cluster.askOne(await chooseNode(cluster), 'deleteReplicated', { group }, CHANGE_TIMEOUT_MS)
+  if (deleted === 0)
+    throw new InspectError(
+      'not-found',
+      `no node has a replicated group '${group}': it was deleted before, or the name is wrong`,
+    )
+  const keys = deleted === 1 ? '' : `, with ${plural(deleted, 'key')}`
+  return {
+    message: `The group ${group} is deleted${keys}. Nodes that are absent delete their replicas when they return.`,
+  }
+}
+
+/**
+ * Chooses the main thread that does the work. Among equals it prefers a node of this release, avoids `leaving`, and
+ * prefers the dashboard's node.
+ */
 async function chooseNode(cluster: Cluster, leaving: string | null = null): Promise<ThreadPlace> {
   const { answers, unanswered } = await cluster.askAll('replicaStatus', null)
+  const older = (await cluster.living())
+    .filter(({ release }) => !supports(release, 'deletedGroups'))
+    .map(({ node }) => node)
+  const rank = (node: string, isCounting: boolean): number =>
+    (older.includes(node) ? 0 : 4) + (isCounting ? 2 : 0) + (node === leaving ? 0 : 1)
   const candidates = answers.flatMap(({ node, value }) =>
-    value ? [{ node, score: 4 * value.hostCount + (value.health ? 2 : 0) + (node === leaving ? 0 : 1) }] : [],
+    value ? [{ node, score: 8 * value.hostCount + rank(node, value.health !== null) }] : [],
   )
   const [best] = candidates.toSorted((a, b) => b.score - a.score)
   if (best === undefined) throw new InspectError('unanswered', unanswered.map(describeUnanswered).join('; '))

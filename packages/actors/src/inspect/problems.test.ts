@@ -42,6 +42,7 @@ function problems(symptoms: Partial<Symptoms>): Problem[] {
     actors: [],
     groups: [],
     safety: null,
+    stalled: [],
     locks: [],
     stuckRuns: [],
     storedGroups: [],
@@ -79,10 +80,21 @@ test('a mailbox is a problem when it is nearly full, or holds more than ten seco
   ])
 })
 
-test('a group is an error without a leader or a majority, and a warning with one silent replica', () => {
-  expect(found({ groups: [group('a', 'leader', 'follower', 'silent')] })).toEqual(['warning sick-group'])
-  expect(found({ groups: [group('a', 'leader', 'silent', 'silent')] })).toEqual(['error sick-group'])
-  expect(found({ groups: [group(null, 'follower', 'follower', 'candidate')] })).toEqual(['error sick-group'])
+test('a group is an error only if a node reports that it has no majority, so a key that wakes is none', () => {
+  const safety = { groups: 1, underReplicated: 0, withoutMajority: 0, examples: [], missingNodes: [], uncountedOn: [] }
+  for (const waking of [
+    group(null, 'follower', 'silent', 'silent'),
+    group(null, 'follower', 'follower', 'candidate'),
+  ]) {
+    expect(found({ safety, groups: [waking] })).toEqual([])
+    expect(found({ safety, groups: [waking], stalled: ['stock'] })).toEqual(['error sick-group'])
+  }
+})
+
+test('a silent replica without a disk is a warning if no node counts the groups', () => {
+  expect(found({ groups: [{ ...group('a', 'leader', 'follower', 'silent'), durable: false }] })).toEqual([
+    'warning sick-group',
+  ])
 })
 
 test('a node of an earlier release is no problem, and one that does not answer is', () => {
@@ -102,8 +114,8 @@ test('errors come first, and each kind has five problems at most', () => {
 })
 
 test('a sick group and a lost majority say what to do, and on which nodes', () => {
-  const adviceFor = (symptoms: Partial<Symptoms>): string | null => problems(symptoms)[0]!.advice
-  expect(adviceFor({ groups: [group('a', 'leader', 'follower', 'silent')] })).toMatch(/^If c will come back.*replace/)
+  const adviceFor = (symptoms: Partial<Symptoms>): string | null =>
+    problems({ stalled: ['stock'], ...symptoms })[0]!.advice
   expect(adviceFor({ groups: [group(null, 'candidate', 'silent', 'silent')] })).toMatch(/^Start b, c again.*recover/)
   expect(adviceFor({ groups: [{ ...group(null, 'candidate', 'silent', 'silent'), durable: false }] })).toMatch(
     /^It has no disk.* end a with close\(\)/,
@@ -147,8 +159,13 @@ test('problemsOf counts sleeping groups, and does not repeat what it reports of 
   }
   expect(kindsWith({})).toEqual([])
   expect(kindsWith(lacksC)).toEqual(['under-replicated', 'missing-replicas'])
-  expect(kindsWith(lacksC, reported)).toEqual(['silent-node', 'sick-group'])
-  expect(kindsWith({ ...lacksC, underReplicated: 2 }, reported)).toContain('under-replicated')
+  expect(kindsWith(lacksC, reported)).toEqual(['silent-node', 'under-replicated'])
+  const stalled = { groups: [group(null, 'candidate', 'silent', 'silent')], stalled: ['stock'] }
+  expect(kindsWith({ ...lacksC, withoutMajority: 1 }, stalled)).toEqual(['sick-group', 'missing-replicas'])
+  const unimported = [{ group: 'replicated(survey)', behavior: 'survey', nodes: [] }]
+  expect(problems({ safety: { ...well, unimported } })).toMatchObject([
+    { kind: 'unimported-group', advice: expect.stringContaining("`troupe delete-replicated 'replicated(survey)'`") },
+  ])
   expect(kindsWith({ ...lacksC, withoutMajority: 1, uncountedOn: ['c'] })).toEqual([
     'unavailable-groups',
     'uncounted-groups',

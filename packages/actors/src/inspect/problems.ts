@@ -6,11 +6,12 @@
 import { HEAP_MARKS } from '../core/heap-marks.ts'
 import { withoutWrappers } from '../persistent/renamed-groups.ts'
 import type { UnlistedRuns } from '../workflow/reports.ts'
-import { count, duration, percent, plural } from './format.ts'
+import { duration, percent } from './format.ts'
 import { describeBlock } from './node-views.ts'
 import type { TroubleWire } from './probe/trouble.ts'
+import { error, shown, warning } from './problem.ts'
+import { replicaProblems } from './replica-problems.ts'
 import { ofRuns, problemsOfGroup, problemsOfUnlisted } from './run-problems.ts'
-import { clip } from './value-text.ts'
 import type {
   ActorRow,
   BehaviorRow,
@@ -21,7 +22,6 @@ import type {
   NodeRow,
   NodesView,
   Problem,
-  ProblemKind,
   ReaderRow,
   ReplicaSafety,
   Subject,
@@ -53,7 +53,6 @@ const SHORTAGES = {
 }
 /** A lock is reported if a request has waited for it this long. */
 const LOCK_WAIT_MS = 5_000
-const MAX_REPLICA_LAG = 1_000
 const MAX_READER_LAG = 1_000
 
 export interface StuckRun extends KeyTarget {
@@ -68,6 +67,8 @@ export interface Symptoms {
   readonly actors: readonly ActorRow[]
   readonly groups: readonly GroupRow[]
   readonly safety: ReplicaSafety | null
+  /** The `groupsWithoutMajority` of all nodes. */
+  readonly stalled: readonly string[]
   readonly locks: readonly LockRow[]
   readonly stuckRuns: readonly StuckRun[]
   /** The groups that have keys in the store. */
@@ -86,6 +87,7 @@ export function problemsOf({
   actors,
   groups,
   safety,
+  stalled,
   locks,
   stuckRuns,
   storedGroups,
@@ -99,11 +101,13 @@ export function problemsOf({
   const isListed = ({ group, kind }: UnlistedRuns): boolean =>
     kind === 'failed' && troubles.some(one => one.group === group && (one.errors ?? one.refused))
   const ofNodes = nodes.nodes.filter(({ id }) => !longDown.has(id)).flatMap(node => [...ofNode(node, nodes)])
-  const ofGroups = groups.flatMap(group => ofGroup(group) ?? [])
+  const upNodes = nodes.nodes.filter(({ state }) => state === 'up').map(({ node }) => node)
+  const silentNodes = ofNodes.flatMap(({ kind, subject }) =>
+    kind === 'silent-node' && subject.kind === 'node' ? subject.node : [],
+  )
   const all = [
     ...ofNodes,
-    ...(safety === null ? [] : ofReplicas(safety, [...ofNodes, ...ofGroups], nodes)),
-    ...ofGroups,
+    ...replicaProblems({ safety, stalled, groups, upNodes, silentNodes }),
     ...distinct.flatMap(actor => [...ofActor(actor, distinct, behaviors)]),
     ...locks.flatMap(lock => ofLock(lock) ?? []),
     ...floods.map(({ group, stuck }) => ofRuns('stuck-run', group, stuck!)),
@@ -183,85 +187,6 @@ function toRegainMajority({ nodes }: NodesView): string {
   return `Repair the network, or start ${names} again. If their processes have ended for good, declare each one down.`
 }
 
-function ofGroup({ group, leader, durable, replicas }: GroupRow): Problem | undefined {
-  const [name, subject] = [`The group ${shown(group)}`, { kind: 'group', group } as const]
-  const voters = replicas.filter(({ votes }) => votes)
-  const silent = voters.filter(one => one.role === 'silent').map(({ node }) => node)
-  const [where, lagging] = [silent.join(', '), replicas.find(({ lag }) => (lag ?? 0) > MAX_REPLICA_LAG)]
-  if (silent.length > 0 && 2 * silent.length >= voters.length) {
-    const left = [...new Set(replicas.filter(({ role }) => role !== 'silent').map(({ node }) => node))].join(', ')
-    const advice = durable
-      ? `Start ${where} again with the same dataDir. If those disks are lost for good, recover from one that is left.`
-      : `It has no disk, so if those replicas have ended, its state is lost. For a new group, end ${left} with close(), not leave(), and start again.`
-    return error('sick-group', `${name} has no majority: its replicas on ${where} do not answer`, subject, advice)
-  }
-  if (leader === null) {
-    const advice = `If that lasts, check that ${voters.map(({ node }) => node).join(', ')} reach each other, and look in the log for failing disks.`
-    return error('sick-group', `${name} has no leader`, subject, advice)
-  }
-  if (silent.length > 0) {
-    const advice = `If ${where} will come back, wait. Otherwise decommission it, or replace that replica.`
-    return warning('sick-group', `${name} has no answer from its replica on ${where}`, subject, advice)
-  }
-  if (lagging === undefined) return undefined
-  const advice = `Check the load and the disk of ${lagging.node}. If its replica does not catch up, replace it.`
-  return warning('sick-group', `${name} is ${lagging.lag} entries behind on ${lagging.node}`, subject, advice)
-}
-
-/** Reports the count of all groups, sleeping ones too. It leaves out what the `known` problems say of the same subjects. */
-function* ofReplicas(safety: ReplicaSafety, known: readonly Problem[], { nodes }: NodesView): Iterable<Problem> {
-  const { groups, underReplicated, withoutMajority, examples, uncountedOn } = safety
-  // A node that is up was only slow to answer the last count, and must not be decommissioned for that.
-  const missingNodes = safety.missingNodes.filter(
-    name => !nodes.some(({ node, state }) => node === name && state === 'up'),
-  )
-  const allGroups: Subject = { kind: 'group', group: '' }
-  const sick = known.flatMap(({ subject }) => (subject.kind === 'group' ? subject.group : []))
-  const silent = known.flatMap(({ kind, subject }) =>
-    kind === 'silent-node' && subject.kind === 'node' ? subject.node : [],
-  )
-  const isNews = (total: number, names: string[]): boolean => total > names.filter(name => sick.includes(name)).length
-  const some = (total: number, names: string[]): string =>
-    `${count(total)} of ${plural(groups, 'replicated group')}${names.length === 0 ? '' : `, such as ${shown(names[0]!)}`}`
-  const [unavailable, degraded] = [examples.slice(0, withoutMajority), examples.slice(withoutMajority)]
-  const missing = shown(missingNodes.join(', '))
-
-  if (isNews(withoutMajority, unavailable)) {
-    const advice = `Start ${missing || 'their nodes'} again with the old disks. If those are lost for good, recover from one that is left.`
-    yield error(
-      'unavailable-groups',
-      `There is no majority in ${some(withoutMajority, unavailable)}`,
-      allGroups,
-      advice,
-    )
-  }
-  const degradedCount = underReplicated - withoutMajority
-  if (isNews(degradedCount, degraded)) {
-    const remedy = missing === '' ? 'Wait for the repair' : `Start or decommission ${missing}`
-    const text = `A replica is missing or behind in ${some(degradedCount, degraded)}`
-    yield warning(
-      'under-replicated',
-      text,
-      allGroups,
-      `${remedy}. Until then, stop no node without \`troupe can-stop\`.`,
-    )
-  }
-  if (uncountedOn.length > 0) {
-    const text = `The missing disks of ${shown(uncountedOn.join(', '))} may have all replicas of a group, so new groups and keys may be refused`
-    const advice = 'Start those nodes with their old disks. If a disk is lost for good, run `troupe accept-loss NODE`.'
-    yield error('uncounted-groups', text, allGroups, advice)
-  }
-  for (const node of missingNodes.filter(one => !silent.includes(one) && !uncountedOn.includes(one))) {
-    const advice = 'Start it again. If it is gone for good, decommission it.'
-    yield warning(
-      'missing-replicas',
-      `Node ${node} may hold replicas, and is missing`,
-      { kind: 'node', node, thread: null },
-      advice,
-    )
-  }
-}
-
 function* ofActor(actor: ActorRow, actors: readonly ActorRow[], behaviors: readonly BehaviorRow[]): Iterable<Problem> {
   const { target, callsPerSecond, busy, queued, capacity, utilization = 0, turn } = actor
   const [name, subject] = [shown(actor.label), { kind: 'actor', target } as const]
@@ -329,13 +254,6 @@ function ofReader({ reader, event, lag, error: why }: ReaderRow): Problem | unde
   return (lag ?? 0) > MAX_READER_LAG ? warning('lagging-reader', `${name} is ${lag} behind`, subject) : undefined
 }
 
-const problem =
-  (severity: Problem['severity']) =>
-  (kind: ProblemKind, text: string, subject: Subject, advice: string | null = null): Problem => {
-    return { kind, severity, text, advice, subject }
-  }
-const [error, warning] = [problem('error'), problem('warning')]
 /** The key of a replicated actor is part of its group's name. */
 const isKey = ({ target, label }: ActorRow): boolean =>
   'key' in target || (target.actor === label && label.includes('/'))
-const shown = (text: string): string => clip(text, 200)

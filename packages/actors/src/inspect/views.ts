@@ -118,6 +118,7 @@ export type ProblemKind =
   | 'unavailable-groups'
   | 'uncounted-groups'
   | 'missing-replicas'
+  | 'unimported-group'
   | 'held-lock'
   | 'stuck-run'
   | 'failed-runs'
@@ -359,6 +360,8 @@ export interface ReplicasView extends View {
   readonly safety: ReplicaSafety | null
   /** For each such node: how many of its replicas are behind, and whether all have been current since its start. */
   readonly nodes: readonly { readonly node: string; readonly behind: number; readonly caughtUp: boolean }[]
+  /** The running groups that some node's `health()` lists in `groupsWithoutMajority`. Absent if there are none. */
+  readonly stalled?: readonly string[]
   /** The decommissions and rebalances that inspectors have under way. */
   readonly moves: readonly MoveRow[]
   /** The groups of `sharded(replicated(…))` that some node has spawned. */
@@ -372,6 +375,11 @@ export interface ReplicaSafety {
   readonly examples: readonly string[]
   readonly missingNodes: readonly string[]
   readonly uncountedOn: readonly string[]
+  readonly unimported?: readonly {
+    readonly group: string
+    readonly behavior: string
+    readonly nodes: readonly string[]
+  }[]
 }
 export interface ReplicatedKeysView extends PagedView {
   readonly keys: readonly { readonly key: string; readonly version: number; readonly nodes: readonly string[] }[]

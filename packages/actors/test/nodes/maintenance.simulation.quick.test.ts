@@ -12,7 +12,7 @@ function declareHost(more: Partial<DataHost> = {}): void {
   declareDataHost({
     name: `host ${dataHosts.size}`,
     stopObstacles: async () => [],
-    checkDecommission: async (_, node) => node === 'gone',
+    checkDecommission: async (_, node) => (node === 'gone' ? 2 : undefined),
     async decommission(_, _node, { onProgress }) {
       onProgress?.({ moved: 1, remaining: 1 })
       return 2
@@ -56,6 +56,43 @@ test('decommission adds up the progress of all hosts, and moves nothing if one r
     declareHost({ checkDecommission: () => Promise.reject(new Error('too few nodes')) })
     await expect(cluster.system('a').decommission('b', { onProgress })).rejects.toThrow('too few nodes')
     expect(seen).toEqual([1, 3])
+  }))
+
+test('the progress of a decommission counts down once, over all hosts', () =>
+  simulateNodes(1, async cluster => {
+    const seen: number[] = []
+    const decommission: DataHost['decommission'] = async (_, _node, { onProgress }) => {
+      for (const [moved, remaining] of [2, 1, 2, 0].entries()) onProgress?.({ moved, remaining })
+      return 3
+    }
+    declareHost({ decommission })
+    declareHost({ decommission })
+    await cluster.system('a').decommission('gone', { onProgress: ({ remaining }) => seen.push(remaining) })
+    expect(seen).toEqual([4, 3, 3, 2, 1, 1, 0])
+  }))
+
+test('changes from several nodes run one at a time, and go on when the node of one is lost', () =>
+  simulateNodes(1, async cluster => {
+    const [a, b, c] = [cluster.system('a'), cluster.system('b'), cluster.system('c')]
+    const [steps, logged]: [string[], string[]] = [[], []]
+    b.on('log', ({ text }) => logged.push(text))
+    const work = async (name: string): Promise<number> => {
+      steps.push(name)
+      await (name === 'c' ? new Promise(() => {}) : a.sleep(2_000))
+      steps.push(name)
+      return 0
+    }
+    declareHost({ decommission: (_, node) => work(node), rebalance: () => work('rebalance') })
+    await a.drain()
+    c.decommission('c').catch(() => {})
+    await a.sleep(1_000)
+    await expect(a.acceptLoss('b')).rejects.toThrow('under way (decommission c, on node c); try again')
+    const waiting = [a.decommission('gone'), b.rebalanceReplicas()]
+    await a.sleep(1_000)
+    c.crash()
+    await Promise.all(waiting)
+    expect(steps.join()).toMatch(/^c,(gone,gone,rebalance,rebalance|rebalance,rebalance,gone,gone)$/)
+    expect(logged).toContain('it waits, as another change of machines is under way (decommission c, on node c)')
   }))
 
 test('rebalanceReplicas rejects with the reason of its signal, and with SystemClosed at a close', () =>

@@ -327,6 +327,8 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   // a replica may have spawned this supervisor just before its key went to sleep
   if (!state.hasRun)
     return isKey && state.isOpened !== true && ++state.emptyLooks! > MAX_EMPTY_LOOKS ? ctx.stop() : undefined
+  // the group has been deleted, or all its nodes are gone: a replica that returns spawns another supervisor
+  if (status.members.length + status.silent.length + state.wanted.length === 0) return ctx.stop()
   state.lacksMajority = lacksMajority(status)
   const isAnswered = status.silent.length === 0 && status.report.replicas.length === status.running.length
   state.unanswered = isAnswered ? 0 : (state.unanswered ?? 0) + 1

@@ -28,6 +28,7 @@ import type { Store } from '../disk/store.ts'
 import { emptyStore, type Stored } from '../log/storage.ts'
 import type { Command } from './machine/command.ts'
 import type { StoredDataNodes } from './storage/data-nodes.ts'
+import { type Deletion, deletionsOf, isDeleted } from './storage/deletions.ts'
 import { forgetStoredView, type VoterView } from './storage/inventory.ts'
 import type { NodeFlags } from './storage/node-data.ts'
 import { GroupRefused } from './group-errors.ts'
@@ -74,6 +75,8 @@ export interface RegistryState {
   readonly recovery?: RecoveryRole
   /** The list of the nodes that have replicas on disk, cached after the first read. */
   dataNodes?: StoredDataNodes
+  /** The groups that were deleted, cached after the first read. */
+  deletions?: readonly Deletion[]
   flags?: NodeFlags
   /** The pauses of tells between groups that running backups hold on this node. Created by the first backup. */
   pauses?: Pauses
@@ -148,6 +151,8 @@ export const nodeReplicas = behavior(import.meta, {
       const store = storeFor(ctx, spec)
       try {
         await store.ready() // wait for the writes that the replica made before it moved
+        if (!ctx.state.seats.get(group)?.has(member) && isDeleted(deletionsOf(ctx.state), spec))
+          throw new GroupRefused(`${group}: this group has been deleted`, true)
         const stored = store.load<Sealed>(member)
         warnOfDamage(ctx, store)
         if (stored?.damage !== undefined) reportDataLoss(ctx, spec, `the votes up to slot ${stored.damage.upTo}`)

@@ -296,7 +296,10 @@ export const groupProxy = behavior(import.meta, {
       const { state } = ctx
       state.isSearching = false
       const fresh = updateContacts(ctx, found)
-      if (found.length === 0) return
+      // the key may have been deleted, and only a new forwarder asks its shard to create it again
+      if (found.length === 0) return state.isKeyed ? stopForwarder(ctx) : undefined
+      if (!found.some(({ seat }) => seat.founders[0] === state.founder))
+        followFounding(ctx, found[0]!.seat.founders[0]!)
       state.isKeyed ||= found[0]!.seat.options.isKeyed === true
       state.readonly = new Set(found[0]!.readonly)
       if (state.isKeyed || hasUnsentStaleRead(state)) scheduleFlush(ctx)
@@ -317,8 +320,7 @@ export const groupProxy = behavior(import.meta, {
       const isUnused = state.isKeyed && isIdle(state) && idOf(state.leader) === id && !isWorking(ctx)
       // the key has probably gone to sleep, and the next call spawns its proxies again
       if (isUnused && state.supervisorCalls === 0 && !isPlaceGone(ctx, state.leader!)) {
-        const forwarder = keyForwarderOf(ctx)
-        if (forwarder !== undefined) stopIfIdle(ctx, forwarder).catch(() => {}) // the system is closing
+        stopForwarder(ctx)
         return ctx.stop()
       }
       ruleOut(ctx, id)
@@ -340,6 +342,22 @@ declareTraits(groupProxy, {
   essential: [BEGIN, MEMBERS],
   expendable: ['answers', 'settled'],
 })
+
+function stopForwarder(ctx: ProxyContext): void {
+  const forwarder = keyForwarderOf(ctx)
+  if (forwarder !== undefined) stopIfIdle(ctx, forwarder).catch(() => {}) // the system is closing
+}
+/** In a group that was created again, the old numbers of the session and of deferred replies are another client's. */
+function followFounding(ctx: ProxyContext, founder: string): void {
+  const { state } = ctx
+  const isReplaced = state.founder !== undefined
+  state.founder = founder
+  if (!isReplaced) return
+  for (const call of state.deferred.values()) fail(ctx, call)
+  state.deferred.clear()
+  state.receivedReplies = []
+  renewSession(ctx, 0, false)
+}
 
 /** Returns the ms for which the leader has been silent. That of a key is judged by its whole thread, for a while. */
 function leaderSilence(ctx: ProxyContext, now: number): number {

@@ -51,6 +51,8 @@ export interface ReplicaSpec {
   readonly version?: number
   /** The `nodes` option with which the group was created. Releases before 0.7 leave it out. */
   readonly nodes?: readonly string[]
+  /** The latest deletion in the cluster when the group was created (storage/deletions.ts). Absent if there was none. */
+  readonly generation?: number
 }
 /** The parameters with which a group is founded. Plain data. */
 export interface GroupSpec {

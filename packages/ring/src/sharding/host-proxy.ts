@@ -41,6 +41,7 @@ import { forwardsToKey } from '@troupe/actors/internal'
 import { closingError } from './closed.ts'
 import { deferReply } from './deferred-reply.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'
+import { reopeningsOf } from './keys/reopen-keys.ts'
 
 /** A reserved method name that asks the shard proxy for the ref of a key's replicated actor. */
 export const FIND_HOST = '~host'
@@ -73,6 +74,9 @@ interface State {
   readonly group: string
   readonly key: string
   to: UntypedRef | undefined
+  /** The thread's count of reopenings, and its value when `to` was looked up. */
+  reopenings: { readonly count: number }
+  foundAt: number
 }
 type Ctx = Context<State>
 
@@ -80,12 +84,14 @@ export const hostProxy = behavior(import.meta, {
   name: 'way to the host of a key',
   state: (name: string): State => {
     const [group, key] = JSON.parse(name) as [string, string]
-    return { group, key, to: undefined }
+    return { group, key, to: undefined, reopenings: { count: 0 }, foundAt: 0 }
   },
   handlers: {
     route(ctx, how: string, method: string, ...args: unknown[]): Later<void> | void | Promise<Later<void> | void> {
-      const { to } = ctx.state
-      return to === undefined ? findHostAndForward(ctx, how, method, args) : forwardToHost(ctx, to, how, method, args)
+      const { to, reopenings, foundAt } = ctx.state
+      return to === undefined || foundAt !== reopenings.count
+        ? findHostAndForward(ctx, how, method, args)
+        : forwardToHost(ctx, to, how, method, args)
     },
     stopKey(ctx): never {
       throw new InvalidCall(
@@ -110,7 +116,9 @@ async function findHostAndForward(ctx: Ctx, how: string, method: string, args: u
   const { state } = ctx
   const isClosing = closing(ctx)
   try {
+    const { count } = (state.reopenings = reopeningsOf(ctx))
     state.to = await findHost(ctx)
+    state.foundAt = count
     forwardsToKey(ctx, state.to)
   } catch (error) {
     if (remainingTime(ctx) < Infinity && error instanceof MailboxFull)

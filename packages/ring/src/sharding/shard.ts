@@ -58,6 +58,7 @@ import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
 import { type KeptState, restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
 import { lacksRoom, offerForEviction } from './keys/overload.ts'
+import { forgetHostedKeys, registerHostedKeys } from './keys/reopen-keys.ts'
 import { isRepeat, type SeenTells } from './keys/seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
@@ -194,6 +195,7 @@ async function start(
   const { savesKeys } = ctx.state
   if (savesKeys) startSaving(ctx)
   if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
+  if (isHosted(inner)) registerHostedKeys(ctx, settings.group)
   offerForEviction(ctx, inner, settings)
   if (why !== 'spawned') keyGate(ctx, settings.group).putBackAll() // the records that held them may be gone
   if (why === 'moved') {
@@ -318,8 +320,7 @@ async function followLocalIdle(ctx: Ctx, inner: AnyBehavior, settings: GroupSett
   if (idle !== undefined) retries.succeeded(task)
   if (idle === undefined || idle === (state.idle ?? settings.idle)) return
   state.idle = idle
-  // a replicated key learns the new value when it is opened again
-  for (const [key, actor] of state.live) if (actor.isHosted && !actor.ending) state.live.delete(key)
+  forgetHostedKeys(state.live) // a replicated key learns the new value when it is opened again
   for (const actor of state.live.values()) actor.used = Math.min(actor.used, ctx.now())
   const timer = persistentName(inner) === undefined ? 'idleTimer' : 'sweepTimer'
   ctx.cancel(state[timer])

@@ -12,7 +12,7 @@ import { receiver, type Sends } from '../host.ts'
 export interface ReplicaProgress {
   /** How many replicas have moved since the call began. */
   readonly moved: number
-  /** How many replicas still have to move. */
+  /** How many replicas still have to move. It never rises. */
   readonly remaining: number
 }
 /** The options of `system.decommission` and `system.rebalanceReplicas`. */
@@ -37,6 +37,15 @@ export interface ReplicaHealth {
   readonly missingNodes: readonly string[]
   /** The missing nodes and lost disks that may have had all replicas of a group. Such groups cannot be counted. */
   readonly uncountedOn: readonly string[]
+  /**
+   * Up to 10 groups, each with its keys, whose behavior is missing: on the `nodes` that must repair a replica, or on all
+   * nodes if that list is empty. The latter do not count as under-replicated. Absent if there are none.
+   */
+  readonly unimported?: readonly {
+    readonly group: string
+    readonly behavior: string
+    readonly nodes: readonly string[]
+  }[]
   /** How many of this node's replicas are behind, or have yet to be copied to it. */
   readonly behind: number
   /** False from this node's start until all its replicas are current. It then stays true, unless a lost disk comes to light. */
@@ -64,8 +73,11 @@ export interface DataHost {
    * nodes copy data from this one. Returns why the node's disk must be kept, if it must. Never rejects.
    */
   finishCopies?(by: Sends, ms: number): Promise<string | undefined>
-  /** Rejects if `decommission` would refuse at its start. Changes nothing. Returns false if the host does not know `node`. */
-  checkDecommission(by: Sends, node: string): Promise<boolean>
+  /**
+   * Returns how many replicas `decommission` would move, or undefined if the host does not know `node`. Rejects if it
+   * would refuse at its start. Changes nothing.
+   */
+  checkDecommission(by: Sends, node: string): Promise<number | undefined>
   /** Moves all data away from `node`, which may be gone, and forgets it. Returns how many replicas have moved. */
   decommission(by: Sends, node: string, options: ReplicaMoveOptions): Promise<number>
   /** Evens out the replicas over the nodes. Returns how many have moved. */

@@ -81,7 +81,9 @@ const MAX_CALLEES = 100
 
 /** What the main thread's probe can do to its system. */
 export interface SystemControl {
-  readonly maintenance: NodeMaintenance & { health(): { readonly replicas?: ReplicaHealth } }
+  readonly maintenance: NodeMaintenance & {
+    health(): { readonly replicas?: ReplicaHealth; readonly groupsWithoutMajority?: readonly string[] }
+  }
   backup(folder: string): Promise<Backup>
   drain(): Promise<Drained>
   /** Closes the system, and marks its disk for a recovery. */
@@ -208,10 +210,15 @@ export class ProbeQuestions {
   }
 
   /** Returns null on all threads but the main one. */
-  replicaStatus(): { hostCount: number; health: ReplicaHealth | null; moves: MoveWire[] } | null {
+  replicaStatus(): {
+    hostCount: number
+    health: ReplicaHealth | null
+    moves: MoveWire[]
+    stalled?: readonly string[]
+  } | null {
     if (this.#system === undefined) return null
-    const health = this.#system.maintenance.health().replicas ?? null
-    return { hostCount: dataHosts.size, health, moves: this.#moves.running }
+    const { replicas: health = null, groupsWithoutMajority: stalled = [] } = this.#system.maintenance.health()
+    return { hostCount: dataHosts.size, health, moves: this.#moves.running, stalled }
   }
   async replicatedShardGroups(): Promise<string[]> {
     const regions = [...contributors(this.#by, (await this.#scan()).inspectable, 'shardTable')]
@@ -239,6 +246,9 @@ export class ProbeQuestions {
   }
   acceptLoss({ node }: { node: string }): Promise<boolean> {
     return this.#system!.maintenance.acceptLoss(node)
+  }
+  deleteReplicated({ group }: { group: string }): Promise<{ deleted: number }> {
+    return this.#system!.maintenance.deleteReplicated(group)
   }
 
   storeAccess(): Promise<StoreAccessWire> {

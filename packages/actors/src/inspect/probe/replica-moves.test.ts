@@ -11,7 +11,7 @@ test('ReplicaMoves joins a running move, and aborts it once nobody renews it', (
     declareDataHost({
       name: 'endless',
       stopObstacles: async () => [],
-      checkDecommission: async () => true,
+      checkDecommission: async () => 1,
       decommission: (_, _node, { signal }) => new Promise(() => signals.push(signal!)),
     })
     const a = cluster.system('a')

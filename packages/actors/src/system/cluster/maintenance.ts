@@ -2,6 +2,7 @@
 // covers all hosts that keep data on the nodes (hosting/nodes/data-hosts.ts).
 //
 // Invariants:
+// - One change runs at a time (change-lock.ts), so its checks still hold when it begins.
 // - No replica moves before all hosts have agreed to a decommission.
 // - A process that lacks a host of another node refuses, as it cannot see that host's data.
 // - A mistyped name never gets the answer that a real node would get.
@@ -16,11 +17,14 @@ import { type DataHost, dataHosts, type ReplicaMoveOptions } from '../../hosting
 import type { System } from '../system.ts'
 import type { Shutdown } from '../closing/shutdown.ts'
 import type { Decommissioned, NodeMaintenance, StopCheck } from '../../hosting/nodes/node-maintenance.ts'
+import { type WaitForLock, withChangeLock } from './change-lock.ts'
 /** The system compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
 /** How long `canStop` pauses between two checks. */
 const RECHECK_DELAY_MS = 500
+/** How long a change that takes no signal waits for another one to end. */
+const MAX_WAIT_MS = 45_000
 /** Nodes publish the names of their behaviors. In every release, a node with one of these has imported that host. */
 const KNOWN_HOSTS = [
   { behavior: 'keeper of replicas', module: '@troupe/paxos' },
@@ -54,35 +58,38 @@ export class Maintenance implements NodeMaintenance {
     })
   }
 
-  decommission(node: string, options: ReplicaMoveOptions = {}): Promise<Decommissioned> {
-    return this.#act('decommission', async hosts => {
-      checkNodeName('decommission', node)
-      checkMoveOptions('decommission', options)
-      const known = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node)))
-      if (known.includes(true) || this.#members.includes(node))
-        return await moveInTurn(hosts, options, (host, each) => host.decommission(this.#system, node, each))
+  async decommission(node: string, options: ReplicaMoveOptions = {}): Promise<Decommissioned> {
+    checkNodeName('decommission', node)
+    checkMoveOptions('decommission', options)
+    return await this.#change(`decommission ${node}`, options, async hosts => {
+      const counts = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node)))
+      if (counts.some(count => count !== undefined) || this.#members.includes(node))
+        return await moveInTurn(hosts, counts, options, (host, each) => host.decommission(this.#system, node, each))
       this.#core.emit('log', { actor: 'decommission', level: 'warn', text: this.#unknown(node), data: undefined })
       return { moved: 0, unknown: true }
     })
   }
 
-  rebalanceReplicas(options: ReplicaMoveOptions = {}): Promise<{ moved: number }> {
-    return this.#act('rebalanceReplicas', hosts => {
-      checkMoveOptions('rebalanceReplicas', options)
-      return moveInTurn(hosts, options, (host, each) => host.rebalance?.(this.#system, each))
+  async rebalanceReplicas(options: ReplicaMoveOptions = {}): Promise<{ moved: number }> {
+    checkMoveOptions('rebalanceReplicas', options)
+    return await this.#change('rebalanceReplicas', options, hosts =>
+      moveInTurn(hosts, [], options, (host, each) => host.rebalance?.(this.#system, each)),
+    )
+  }
+
+  async acceptLoss(node: string): Promise<boolean> {
+    checkNodeName('acceptLoss', node)
+    return await this.#change(`acceptLoss ${node}`, { waitMs: MAX_WAIT_MS }, async hosts => {
+      let isAccepted = false
+      for (const host of hosts) isAccepted = (await host.acceptLoss?.(this.#system, node)) === true || isAccepted
+      return isAccepted
     })
   }
 
-  acceptLoss(node: string): Promise<boolean> {
-    return this.#act('acceptLoss', async hosts => {
-      checkNodeName('acceptLoss', node)
-      const accepted = await Promise.all(hosts.map(async host => await host.acceptLoss?.(this.#system, node)))
-      return accepted.includes(true)
-    })
-  }
-
-  deleteReplicated(group: string): Promise<{ deleted: number }> {
-    return this.#act('deleteReplicated', async hosts => {
+  async deleteReplicated(group: string): Promise<{ deleted: number }> {
+    checkOption('deleteReplicated', 'group', group, typeof group === 'string' && group !== '', 'the name of a group')
+    return await this.#change(`deleteReplicated ${group}`, { waitMs: MAX_WAIT_MS }, async hosts => {
+      this.#requireOfAll('deleteReplicated', 'deletedGroups', '0.8.0')
       let deleted = 0
       for (const host of hosts) deleted += (await host.deleteReplicated?.(this.#system, group)) ?? 0
       return { deleted }
@@ -99,7 +106,10 @@ export class Maintenance implements NodeMaintenance {
   #unknown(node: string): string {
     return `the cluster knows no node '${node}': it was removed before, or the name is wrong. The members are ${this.#members.join(', ')}`
   }
-  /** Returns the hosts of the whole cluster. Throws InvalidCall if this process lacks one. */
+  /**
+   * Returns the hosts of the whole cluster. Throws InvalidCall if this process lacks one. `replicated` comes first: it
+   * may still refuse when it begins, and no other host must have changed anything then.
+   */
   #allHosts(call: string): DataHost[] {
     if (this.#core.platform.node === undefined)
       throw new InvalidCall(`${call}: this process is not a node of a cluster (createSystem: node)`)
@@ -113,16 +123,21 @@ export class Maintenance implements NodeMaintenance {
           `${call}: node ${nameOf(other.id)} may keep data with ${module}; add import '${module}' to the program of node ${nameOf(this.#core.threadIds.self)}`,
         )
     }
-    return [...dataHosts.values()]
+    return [...dataHosts.values()].toSorted((a, b) => Number(b.name === 'replicated') - Number(a.name === 'replicated'))
+  }
+  #requireOfAll(call: string, feature: 'nodeMaintenance' | 'deletedGroups', version: string): void {
+    const old = this.#core.nodes.lacking(feature)
+    if (old !== undefined)
+      throw new InvalidCall(`${call}: all nodes need Troupe ${version} or later; upgrade node ${nameOf(old.id)} first`)
   }
 
-  #act<T>(call: string, work: (hosts: readonly DataHost[]) => Promise<T>): Promise<T> {
+  /** `change` is the call's name, followed by its argument. */
+  #change<T>(change: string, wait: WaitForLock, work: (hosts: readonly DataHost[]) => Promise<T>): Promise<T> {
+    const call = change.split(' ')[0]!
     return this.#shutdown.untilClose(call, async () => {
       const hosts = this.#allHosts(call)
-      const old = this.#core.nodes.lacking('nodeMaintenance')
-      if (old !== undefined)
-        throw new InvalidCall(`${call}: all nodes need Troupe 0.7.0 or later; upgrade node ${nameOf(old.id)} first`)
-      return await work(hosts)
+      this.#requireOfAll(call, 'nodeMaintenance', '0.7.0')
+      return await withChangeLock(this.#system, change, wait, () => work(hosts))
     })
   }
 
@@ -131,8 +146,8 @@ export class Maintenance implements NodeMaintenance {
     const missing = this.#system.health().replicas?.missingNodes ?? []
     if ([...this.#members, ...seen, ...missing].includes(node)) return true
     // A refusal proves nothing, as a host may refuse whatever the name.
-    const known = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node).catch(() => false)))
-    return known.includes(true)
+    const known = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node).catch(() => {})))
+    return known.some(count => count !== undefined)
   }
   async #stopObstacles(node: string): Promise<string[]> {
     const hosts = this.#allHosts('canStop')
@@ -146,17 +161,23 @@ export class Maintenance implements NodeMaintenance {
   }
 }
 
-/** Lets one host after the other move its replicas, and counts their progress as one. */
+/** Lets one host after the other move its replicas, and counts their progress as one. `counts` are their estimates. */
 async function moveInTurn(
   hosts: readonly DataHost[],
+  counts: readonly (number | undefined)[],
   { onProgress, signal }: ReplicaMoveOptions,
   move: (host: DataHost, options: ReplicaMoveOptions) => Promise<number> | undefined,
 ): Promise<{ moved: number }> {
   let total = 0
-  for (const host of hosts) {
+  let last = { moved: 0, remaining: Infinity }
+  for (const [at, host] of hosts.entries()) {
     signal?.throwIfAborted()
-    const before = total
-    const report: typeof onProgress = ({ moved, remaining }) => onProgress?.({ moved: before + moved, remaining })
+    const [before, later] = [total, counts.slice(at + 1).reduce((sum: number, count) => sum + (count ?? 0), 0)]
+    const report: typeof onProgress = ({ moved, remaining }) => {
+      // Keys that are created meanwhile may add moves. The count then stands still, rather than rise.
+      const next = { moved: before + moved, remaining: Math.min(remaining + later, last.remaining) }
+      if (next.moved !== last.moved || next.remaining !== last.remaining) onProgress?.({ ...(last = next) })
+    }
     total += (await move(host, { signal, onProgress: report })) ?? 0
   }
   signal?.throwIfAborted()

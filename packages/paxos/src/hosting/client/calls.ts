@@ -89,6 +89,8 @@ export interface ProxyState {
   incarnation: number
   /** The session's id; 0 until one is open. `isOpening` keeps the proxy from requesting a second one. */
   session: number
+  /** The first founder of the group that has the session. A group of the same name may be created after a deletion. */
+  founder: string | undefined
   isOpening: boolean
   /** When the proxy last requested a session, in ms by `clock`. */
   openingAt: number
@@ -180,6 +182,7 @@ export function initialProxyState(group: string): ProxyState {
     ruledOut: new Map(),
     incarnation: 0,
     session: 0,
+    founder: undefined,
     isOpening: false,
     openingAt: 0,
     next: 1,

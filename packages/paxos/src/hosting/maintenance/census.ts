@@ -14,7 +14,7 @@ import { DataNodeSync } from '../placement/data-node-sync.ts'
 import { GROUPS_PER_QUERY, listed, type ListedReplica, unknownView } from '../storage/inventory.ts'
 import { askStore } from '../storage/store-queries.ts'
 import { behaviorNameIn } from '../storage/stored-values.ts'
-import { type FoundReplica, type GroupSafety, judgeGroup, needsRepair } from './group-safety.ts'
+import { type FoundReplica, type GroupSafety, isRetired, judgeGroup, needsRepair } from './group-safety.ts'
 
 export type By = Pick<Context, 'lookup'>
 
@@ -74,7 +74,14 @@ export class Census {
     return census
   }
 
+  /** The groups whose behavior some node imports. */
   get groups(): GroupSafety[] {
+    return this.all.filter(group => !isRetired(group))
+  }
+  get retired(): GroupSafety[] {
+    return this.all.filter(isRetired)
+  }
+  get all(): GroupSafety[] {
     return [...this.#groups.values()].flat()
   }
   named(group: string): readonly GroupSafety[] {

@@ -1,6 +1,7 @@
 // Connects replicated actors to the system's operations on nodes, such as `canStop` and `decommission`.
 //
-// Invariant: a node without a store knows which nodes may hold data before its program runs, if another node has answered.
+// Invariant: before its program runs, a node knows which nodes may hold data and which groups were deleted, if another
+// node has answered.
 import { environmentOf } from '@troupe/actors/hosting'
 import { declareDataHost, type ReplicatedKey, reportReplicas } from '@troupe/actors/internal'
 import { hasStore } from '../../disk/open-store.ts'
@@ -8,11 +9,12 @@ import { GroupRefused } from '../group-errors.ts'
 import { describeHolders, hidingNodes } from '../placement/hidden-groups.ts'
 import { withoutNode } from '../storage/data-nodes.ts'
 import { type By, Census, within } from './census.ts'
+import { deleteReplicated } from './delete-group.ts'
 import { NO_CENSUS, refreshHealth } from './monitor.ts'
 import { checkDecommission, decommission, rebalance } from './moves.ts'
 import { finishCopies, stopObstacles } from './stop-check.ts'
 
-/** How long a new node's start waits for the list of nodes with data. Its monitor keeps trying afterwards. */
+/** How long a node's start waits for the list of nodes with data. Its monitor keeps trying afterwards. */
 const JOIN_WAIT_MS = 3_000
 
 declareDataHost({
@@ -24,6 +26,7 @@ declareDataHost({
   decommission,
   rebalance,
   acceptLoss,
+  deleteReplicated,
   keys,
 })
 
@@ -32,16 +35,18 @@ async function joined(by: By): Promise<void> {
   const isNew = !hasStore(`${dataDir}/replicas`)
   if (hosts === false || (isNew && others.length === 0)) return
   reportReplicas(by, NO_CENSUS)
-  if (isNew) await within(JOIN_WAIT_MS, Census.ofDisks(by)).catch(() => {})
+  if (others.length > 0) await within(JOIN_WAIT_MS, Census.ofDisks(by)).catch(() => {})
 }
 
 async function acceptLoss(by: By, node: string): Promise<boolean> {
   const census = await Census.ofDisks(by)
   const { disks, silent } = census
   const answer = disks.answers.get(node)
+  if (silent.size > 0)
+    throw new GroupRefused(`acceptLoss: there is no answer from ${[...silent].join(', ')}: try again`, true)
   const isAwaited =
     answer === undefined ? disks.list.nodes.includes(node) : answer.lostUpTo !== undefined || answer.isRestored === true
-  if (isAwaited && silent.size === 0)
+  if (isAwaited)
     await (answer === undefined
       ? disks.publish(withoutNode(disks.list, node))
       : disks.update(node, { isCompleteAbove: 0 }))
@@ -52,7 +57,7 @@ async function acceptLoss(by: By, node: string): Promise<boolean> {
 }
 
 async function keys(by: By, group: string): Promise<ReplicatedKey[]> {
-  const { groups, disks } = await Census.take(by)
+  const { all: groups, disks } = await Census.take(by)
   const prefix = `${group}/`
   const found = groups.filter(({ name, latest, isEmpty }) => latest.isKeyed && name.startsWith(prefix) && !isEmpty)
   const [smallest = 1] = [...new Set(found.map(({ voters }) => voters.length))].toSorted((a, b) => a - b)

@@ -5,6 +5,7 @@
 // - The voters are those of the latest epoch that any replica knows.
 // - A voter counts as current only if its node has shown it.
 import { nodeOf } from '../replica-spec.ts'
+import { belongsTo } from '../storage/deletions.ts'
 import type { ListedReplica } from '../storage/inventory.ts'
 
 /** A replica, and the node that has listed it. */
@@ -14,6 +15,8 @@ export interface Voter {
   readonly node: string
   /** `lost`: its node has answered without it. `absent`: its node is down, or has not answered. */
   readonly state: 'current' | 'behind' | 'lost' | 'absent'
+  /** Set if its disk was restored or damaged. It votes again only once all other voters have answered it. */
+  readonly isInDoubt?: true
 }
 export interface GroupSafety {
   readonly name: string
@@ -50,7 +53,8 @@ export function judgeGroup(found: readonly FoundReplica[], { answered, capable, 
       return { member, node, state: !latest.isDurable && older.includes(node) ? 'current' : 'lost' }
     // a replica whose behavior has been taken out of the program will never catch up, and must not hold up deployments
     const isCurrent = !capable.includes(node) || (replica.isWhole && replica.last >= decided)
-    return { member, node, state: isCurrent ? 'current' : 'behind' }
+    const isInDoubt = !isCurrent && !replica.isWhole && replica.epoch >= 0
+    return { member, node, state: isCurrent ? 'current' : 'behind', ...(isInDoubt && { isInDoubt }) }
   })
   const spares = found.filter(({ member }) => !members.includes(member)).map(({ node }) => node)
   const isEmpty =
@@ -67,12 +71,24 @@ export const isAbsent = ({ state }: Voter): boolean => state === 'absent'
 export const isCurrent = ({ state }: Voter): boolean => state === 'current'
 export const needsRepair = ({ state }: Voter): boolean => state === 'behind' || state === 'lost'
 
+/** True if no node imports the group's behavior. Nothing can repair or move it then, so nothing waits for that. */
+export const isRetired = ({ latest, capable }: GroupSafety): boolean =>
+  latest.behavior !== undefined && capable.length === 0
+/** Returns the nodes that must repair a replica of the group, but do not import its behavior. */
+export const incapableNodes = ({ voters, capable }: GroupSafety): string[] =>
+  voters.filter(voter => needsRepair(voter) && !capable.includes(voter.node)).map(({ node }) => node)
+
 export function isUnderReplicated({ voters, latest, isEmpty }: GroupSafety): boolean {
   return !isEmpty && (latest.growsTo !== undefined || !voters.every(isCurrent))
 }
 /** True if too few replicas are left to decide anything, including a repair. */
 export function lacksMajority({ voters, latest, isEmpty }: GroupSafety): boolean {
   return !isEmpty && voters.filter(({ state }) => state === 'current' || state === 'behind').length < latest.quorum
+}
+/** Like `lacksMajority`, but also true if the majority needs a replica in doubt, which waits for a missing one. */
+export function refusesCalls(group: GroupSafety): boolean {
+  const isIncomplete = group.voters.some(({ state }) => state === 'absent' || state === 'lost')
+  return lacksMajority(isIncomplete ? { ...group, voters: group.voters.filter(voter => !voter.isInDoubt) } : group)
 }
 /** True if the group has a voter on `node`, and no majority of current replicas beside that node and the `leaving` ones. */
 export function dependsOn({ voters, latest, isEmpty }: GroupSafety, node: string, leaving: readonly string[]): boolean {
@@ -85,4 +101,18 @@ export const countOf = (count: number, noun: string): string => `${count} ${noun
 export function describeGroups(groups: readonly GroupSafety[]): string {
   const first = `'${groups[0]!.name}'`
   return groups.length === 1 ? `the group ${first}` : `${groups.length} groups (such as ${first})`
+}
+/** Returns the longest name under which all these groups can be deleted: a group's own, or the prefix of some keys. */
+export function commonName(groups: readonly GroupSafety[]): string {
+  const parent = (name: string): string => name.slice(0, Math.max(0, name.lastIndexOf('/')))
+  let name = groups[0]!.latest.isKeyed ? parent(groups[0]!.name) : groups[0]!.name
+  for (const group of groups)
+    while (name !== '' && !belongsTo(name, group.name, group.latest.isKeyed)) name = parent(name)
+  return name
+}
+/** Sorts groups into those that one deletion covers. */
+export function byOwner(groups: readonly GroupSafety[]): GroupSafety[][] {
+  const ownerOf = ({ name, latest }: GroupSafety): string =>
+    JSON.stringify([latest.behavior, latest.isKeyed, latest.isKeyed ? name.split('/')[0] : name])
+  return [...Map.groupBy(groups, ownerOf).values()]
 }

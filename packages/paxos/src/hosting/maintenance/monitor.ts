@@ -11,7 +11,20 @@ import { backoffMs, type ReplicaHealth, reportReplicas } from '@troupe/actors/in
 import { localNode } from '../node-replicas.ts'
 import { hidingNodes } from '../placement/hidden-groups.ts'
 import { type By, Census } from './census.ts'
-import { countOf, type GroupSafety, isUnderReplicated, lacksMajority, needsRepair } from './group-safety.ts'
+import {
+  byOwner,
+  commonName,
+  countOf,
+  describeGroups,
+  type GroupSafety,
+  incapableNodes,
+  isAbsent,
+  isRetired,
+  isUnderReplicated,
+  lacksMajority,
+  needsRepair,
+  refusesCalls,
+} from './group-safety.ts'
 import { homesOf } from './move-plan.ts'
 import { findSleepingKeys, wakeGroup } from './wake-group.ts'
 
@@ -22,6 +35,8 @@ export interface MonitorState {
   isOutdated: boolean
   /** The repair whose start has been logged. */
   repair: { readonly startedAt: number } | undefined
+  /** Set once the log has warned that a group which nobody imports lacks a replica. */
+  hasWarnedOfRetired?: true
   /** How many groups the last round has left to repair, and how many rounds in a row have found that number. */
   pending: number
   stalledRounds: number
@@ -96,27 +111,46 @@ async function recordFindings({ groups, disks, silent }: Census, node: string): 
   })
 }
 
-function report(ctx: Monitor, state: MonitorState, { groups, disks, silent }: Census): void {
+function report(ctx: Monitor, state: MonitorState, { groups, retired, disks, silent }: Census): void {
   const node = localNode(ctx)
   const degraded = groups.filter(isUnderReplicated).toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  const stopped = degraded.filter(lacksMajority)
+  const stopped = degraded.filter(refusesCalls)
   const behind = degraded.filter(group => isBehindOn(group, node))
   const hiding = hidingNodes(disks)
   // a silent node may be the only one to know that this one has had replicas
   const isComplete = behind.length === 0 && silent.size === 0 && !hiding.has(node)
   // a node may learn that it has lost a disk only when the nodes that remember it come up
   state.isCaughtUp = isComplete || (state.isCaughtUp && disks.answers.get(node)?.lostUpTo === undefined)
+  // a node whose loss was accepted is no longer listed, but stays a voter until it is decommissioned
+  const absent = degraded.flatMap(({ voters }) => voters.filter(isAbsent).map(voter => voter.node))
+  const missing = new Set([...disks.list.nodes.filter(name => !disks.answers.has(name)), ...absent])
+  const unrepairable = degraded.filter(group => group.latest.behavior !== undefined && incapableNodes(group).length > 0)
+  const unimported = byOwner([...retired, ...unrepairable]).map(some => ({
+    group: commonName(some),
+    behavior: some[0]!.latest.behavior!,
+    nodes: isRetired(some[0]!) ? [] : [...new Set(some.flatMap(incapableNodes))].toSorted(),
+  }))
   reportReplicas(ctx, {
-    groups: groups.length,
+    groups: groups.length + retired.length,
     underReplicated: degraded.length,
     withoutMajority: stopped.length,
     examples: [...new Set([...stopped, ...degraded])].slice(0, MAX_EXAMPLES).map(({ name }) => name),
-    missingNodes: disks.list.nodes.filter(name => !disks.answers.has(name)),
+    missingNodes: [...missing].toSorted(),
     uncountedOn: [...hiding.keys()].toSorted(),
+    ...(unimported.length > 0 && { unimported: unimported.slice(0, MAX_EXAMPLES) }),
     behind: behind.length,
     caughtUp: state.isCaughtUp,
   })
   if (!silent.has(node)) logRepair(ctx, state, behind)
+  warnOfRetired(ctx, state, retired)
+}
+function warnOfRetired(ctx: Monitor, state: MonitorState, retired: readonly GroupSafety[]): void {
+  const [some] = byOwner(retired.filter(({ voters }) => voters.some(needsRepair)))
+  if (some === undefined || state.hasWarnedOfRetired) return
+  state.hasWarnedOfRetired = true
+  ctx.log.warn(
+    `a lost replica of ${describeGroups(some)} is not repaired, and canStop does not protect the rest, as no node imports the behavior '${some[0]!.latest.behavior}'. Import it, or run troupe delete-replicated on '${commonName(some)}'`,
+  )
 }
 function logRepair(ctx: Monitor, state: MonitorState, behind: readonly GroupSafety[]): void {
   if (state.repair === undefined && behind.some(group => group.voters.length > 1 && !lacksMajority(group))) {

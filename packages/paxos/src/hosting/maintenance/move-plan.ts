@@ -4,8 +4,8 @@
 // - The plans are pure functions of a census, so an interrupted operation continues from the next census.
 // - A replica goes only to a node that has its behavior, is among its group's `nodes`, and has no voter of the group.
 // - A plan has at most one move for each group, and a rebalance never reduces the number of a group's zones.
-import { nodeOf } from '../replica-spec.ts'
-import { type GroupSafety, isCurrent } from './group-safety.ts'
+import { newMember, nodeOf } from '../replica-spec.ts'
+import { type GroupSafety, isCurrent, type Voter } from './group-safety.ts'
 
 export interface Move {
   readonly group: GroupSafety
@@ -86,4 +86,15 @@ export function planRebalance(groups: readonly GroupSafety[], topology: Topology
     }
   }
   return planner.moves
+}
+/** Counts the moves of all the plans that a rebalance will make. */
+export function countRebalance(groups: readonly GroupSafety[], topology: Topology): number {
+  const moves = new Map(planRebalance(groups, topology).map(move => [move.group, move]))
+  const after = groups.map(group => {
+    const { from, to = '' } = moves.get(group) ?? {}
+    const moved = (voter: Voter): Voter =>
+      nodeOf(voter.member) === from ? { ...voter, member: newMember(to, 0) } : voter
+    return { ...group, voters: group.voters.map(moved) }
+  })
+  return moves.size === 0 ? 0 : moves.size + countRebalance(after, topology)
 }

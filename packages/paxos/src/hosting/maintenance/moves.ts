@@ -9,14 +9,24 @@ import { clock, sites } from '@troupe/actors/hosting'
 import { isDrained, type ReplicaMoveOptions, zoneOfNode } from '@troupe/actors/internal'
 import { GroupRefused } from '../group-errors.ts'
 import { CHANGE_DEADLINE_MS } from '../inspection.ts'
+import { nodeReplicasOf } from '../node-replicas.ts'
 import { allowedNodesOf } from '../placement/allowed-nodes.ts'
 import { updateNode } from '../placement/data-node-sync.ts'
 import { describeHolders, hidingNodes } from '../placement/hidden-groups.ts'
 import { withoutNode } from '../storage/data-nodes.ts'
 import { type By, Census, pause, within } from './census.ts'
-import { describeGroups, type GroupSafety, isUnderReplicated, lacksMajority, needsRepair } from './group-safety.ts'
+import {
+  byOwner,
+  commonName,
+  dependsOn,
+  describeGroups,
+  type GroupSafety,
+  isUnderReplicated,
+  lacksMajority,
+  needsRepair,
+} from './group-safety.ts'
 import { refreshHealth } from './monitor.ts'
-import { homesOf, type Move, planDecommission, planRebalance, type Topology } from './move-plan.ts'
+import { countRebalance, homesOf, type Move, planDecommission, planRebalance, type Topology } from './move-plan.ts'
 import { wakeGroup } from './wake-group.ts'
 
 const MAX_CONCURRENT_MOVES = 32
@@ -41,8 +51,11 @@ class Mover {
     this.#options = options
     this.#progressedAt = clock(by)
   }
-  /** Tries each move once. `obstacle` is what keeps the operation from ending, if it is not a move. */
-  async round(moves: readonly Move[], obstacle?: string): Promise<void> {
+  /**
+   * Tries each move once. `obstacle` is what keeps the operation from ending, if it is not a move. `total` includes the
+   * moves of later rounds.
+   */
+  async round(moves: readonly Move[], obstacle: string | undefined, total: number): Promise<void> {
     const { signal } = this.#options
     const [queue, movedBefore] = [moves.values(), this.moved]
     let failures = 0
@@ -52,7 +65,7 @@ class Mover {
         if (signal?.aborted || failures >= MAX_CONCURRENT_MOVES) return
         try {
           await this.#replace(move)
-          this.report(moves.length - (++this.moved - movedBefore))
+          this.report(total - (++this.moved - movedBefore))
         } catch (error) {
           failures += error instanceof TroupeError ? 1 : Infinity
           if (!(error instanceof TroupeError)) throw error
@@ -60,7 +73,7 @@ class Mover {
         }
       }
     }
-    this.report(moves.length)
+    this.report(total)
     await within(Infinity, Promise.all(Array.from({ length: MAX_CONCURRENT_MOVES }, work)), signal)
     if (this.moved > movedBefore) this.#progressedAt = clock(this.#by)
     else if (obstacle !== undefined && clock(this.#by) > this.#progressedAt + STALL_TIMEOUT_MS)
@@ -112,10 +125,23 @@ function remedyFor(group: GroupSafety, topology: Topology): string {
     : `${another}, and add it to the option nodes, which lists ${allowed.join(', ')}`
 }
 
-export async function checkDecommission(by: By, node: string): Promise<boolean> {
+export async function checkDecommission(by: By, node: string): Promise<number | undefined> {
   const census = await Census.take(by)
+  checkRetired(census, node)
   const { records = [], founders } = census.disks.list
-  return movesFrom(by, census, node).length > 0 || founders.includes(node) || records.some(one => one.node === node)
+  const { length } = movesFrom(by, census, node)
+  return length > 0 || founders.includes(node) || records.some(one => one.node === node) ? length : undefined
+}
+/** A group that nobody imports cannot move, and loses its replica on `node`. Throws if it would lose its majority. */
+function checkRetired({ retired }: Census, node: string): void {
+  const hasCopy = ({ voters }: GroupSafety): boolean =>
+    voters.some(voter => voter.node === node && voter.state !== 'lost')
+  const [some] = byOwner(retired.filter(group => hasCopy(group) && dependsOn(group, node, [])))
+  if (some === undefined) return
+  const { behavior } = some[0]!.latest
+  throw new GroupRefused(
+    `decommission ${node}: ${describeGroups(some)} would lose its majority, and cannot move, as no node imports the behavior '${behavior}'. Import it, or run troupe delete-replicated on '${commonName(some)}'`,
+  )
 }
 
 export async function decommission(by: By, node: string, options: ReplicaMoveOptions): Promise<number> {
@@ -137,7 +163,7 @@ export async function decommission(by: By, node: string, options: ReplicaMoveOpt
         return mover.moved
       }
       if (obstacle !== undefined) await refreshHealth(by, census)
-      await mover.round(moves, obstacle)
+      await mover.round(moves, obstacle, groups.filter(group => homesOf(group).includes(node)).length)
     }
   } catch (error) {
     // the cluster may need the node for new groups
@@ -163,7 +189,13 @@ async function forgetEmptyNode(by: By, census: Census, node: string): Promise<vo
     throw new GroupRefused(`decommission ${node}: ${text}`, false, 'unknown')
   }
   const site = census.sites.find(({ name }) => name === node)
-  if (site !== undefined) await disks.update(node, { flags: { decommissionedBy: site.id } })
+  if (site !== undefined) {
+    await disks.update(node, { flags: { decommissionedBy: site.id } })
+    // a node that has any replica lists itself again
+    const registry = await nodeReplicasOf(by, node)
+    for (const { name, voters } of census.retired)
+      for (const voter of voters) if (voter.node === node) await registry.ask.forget(voter.member, name)
+  }
   if (disks.list.nodes.length > 0) await disks.publish(withoutNode(disks.list, node))
   await refreshHealth(by, census)
 }
@@ -173,7 +205,8 @@ export async function rebalance(by: By, options: ReplicaMoveOptions): Promise<nu
   for (;;) {
     const census = await Census.take(by, options.signal)
     const { groups } = census
-    const moves = census.silent.size > 0 ? [] : planRebalance(groups, topologyOf(by, census))
+    const topology = topologyOf(by, census)
+    const moves = census.silent.size > 0 ? [] : planRebalance(groups, topology)
     const degraded = groups.filter(isUnderReplicated)
     const remedy = degraded.some(({ voters }) => voters.some(needsRepair))
       ? 'wait for the repair'
@@ -182,7 +215,7 @@ export async function rebalance(by: By, options: ReplicaMoveOptions): Promise<nu
       silenceOf(census) ??
       (degraded.length > 0 ? `a replica of ${describeGroups(degraded)} is not current: ${remedy}` : undefined)
     if (moves.length === 0 && obstacle === undefined) break
-    await mover.round(moves, obstacle)
+    await mover.round(moves, obstacle, countRebalance(groups, topology))
   }
   mover.report(0)
   return mover.moved

@@ -13,6 +13,7 @@ import {
   dependsOn,
   describeGroups,
   type GroupSafety,
+  incapableNodes,
   lacksMajority,
   needsRepair,
   type Voter,
@@ -54,6 +55,8 @@ function causeOf(group: GroupSafety, node: string, leaving: readonly string[]): 
   if (others.length < group.latest.quorum)
     return `other nodes have ${countOf(others.length, 'replica')}. Decommission ${node}, or accept the pause and keep its disk`
   if (away !== '') return `first restart or decommission ${away}`
+  if (incapableNodes(group).length > 0)
+    return `${incapableNodes(group).join(', ')} must import the behavior '${group.latest.behavior ?? group.name}' to repair it`
   if (lacksMajority(group))
     return `the replicas on ${nodesOf(needsRepair)} are lost. Start those nodes with their former disks, or recover`
   return `wait until the replicas on ${nodesOf(needsRepair)} have caught up`

@@ -9,6 +9,7 @@ import { quorumsOf } from '../../quorum.ts'
 import { Census } from '../maintenance/census.ts'
 import { isAbsent } from '../maintenance/group-safety.ts'
 import { NO_DATA_NODES, unseenNodes } from '../storage/data-nodes.ts'
+import { latestGeneration } from '../storage/deletions.ts'
 import { DataNodeSync, updateNode } from './data-node-sync.ts'
 import { doubtfulNodes } from './hidden-groups.ts'
 import { chooseFounders } from './founders.ts'
@@ -32,9 +33,9 @@ export async function foundGroup(
 ): Promise<void> {
   const { group, replicas, nodes, isDurable, options } = spec
   const { node: self, threads } = environmentOf(ctx)
-  const { present, absent } =
+  const { present, absent, generation } =
     self === undefined
-      ? { present: Array.from({ length: replicas }, () => ''), absent: [] }
+      ? { present: Array.from({ length: replicas }, () => ''), absent: [], generation: 0 }
       : await chooseNodes(ctx, spec, asked)
   const starting = present.map(node => newMember(node, ctx.random()))
   const vacancies = absent.map(node => newMember(node, ctx.random()))
@@ -50,6 +51,7 @@ export async function foundGroup(
       isNew: true,
       options,
       ...(nodes && { nodes }),
+      ...(generation > 0 && { generation }),
     }
     return startReplica(ctx, kind, absent.length > 0 ? { ...replicaSpec, vacancies } : replicaSpec, places[at])
   }
@@ -85,7 +87,7 @@ async function chooseNodes(
   ctx: Founder,
   spec: GroupSpec,
   up: readonly string[],
-): Promise<{ readonly present: readonly string[]; readonly absent: readonly string[] }> {
+): Promise<{ readonly present: readonly string[]; readonly absent: readonly string[]; readonly generation: number }> {
   const disks = await syncLists(ctx, spec.isDurable ? up : [])
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
   const roles = new Set([...disks.answers.values()].map(({ recovery }) => recovery))
@@ -101,7 +103,7 @@ async function chooseNodes(
   const { present, absent } = chosen
   await disks.enlist([...present.filter(node => disks.answers.has(node)), ...absent], spec.replicas)
   if (absent.length > 0) await noteMajority(disks, present)
-  return chosen
+  return { present, absent, generation: latestGeneration(disks.deletions) }
 }
 /**
  * Returns the nodes that the cluster has dropped under a release before 0.7, which could not forget them: they have not
@@ -110,7 +112,7 @@ async function chooseNodes(
 async function droppedNodes(ctx: Founder, { list, answers }: DataNodeSync): Promise<readonly string[]> {
   const unseen = unseenNodes(list).filter(node => !answers.has(node))
   if (unseen.length === 0) return []
-  const groups = (await Census.take(ctx)).groups.filter(({ latest }) => latest.isDurable)
+  const groups = (await Census.take(ctx)).all.filter(({ latest }) => latest.isDurable)
   return groups.length > 0 && groups.every(({ voters }) => !voters.some(isAbsent)) ? unseen : []
 }
 /** Lists `node` as a node with data. Call this before it gets a replica of an existing durable group of `replicas`. */

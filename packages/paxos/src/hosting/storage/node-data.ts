@@ -20,6 +20,7 @@ import {
   withoutNode,
   writeDataNodes,
 } from './data-nodes.ts'
+import { applyDeletions, type Deletion, deletionsOf } from './deletions.ts'
 
 /** What holds for a node until it restarts. */
 export interface NodeFlags {
@@ -32,6 +33,8 @@ export interface NodeFlags {
 export interface NodeData extends DiskDoubt, NodeFlags {
   readonly list: DataNodes
   readonly hasReplicas: boolean
+  /** Releases before 0.8 leave this out. */
+  readonly deletions?: readonly Deletion[]
   readonly recovery?: RecoveryRole
   /** True while the node takes no new replicas. */
   readonly isDecommissioned?: boolean
@@ -41,6 +44,7 @@ export interface NodeDataUpdate {
   /** Set if `add` only passes on what other nodes know, and does not announce a new replica for this node. */
   readonly isRelayed?: true
   readonly remove?: string
+  readonly deletions?: readonly Deletion[]
   /** Confirms that the disk lacks no group with more replicas than this. With 0, no doubt remains. */
   readonly isCompleteAbove?: number
   readonly flags?: NodeFlags
@@ -50,10 +54,11 @@ export interface NodeDataUpdate {
 export async function updateNodeData(
   by: Sends,
   state: RegistryState,
-  { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, flags }: NodeDataUpdate,
+  { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, flags, deletions }: NodeDataUpdate,
 ): Promise<NodeData | undefined> {
   const { store, seats, recovery } = state
   if (store === undefined) return undefined
+  if (deletions !== undefined) await applyDeletions(state, deletions)
   const { node = '' } = environmentOf(by)
   state.flags = { ...state.flags, ...flags }
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
@@ -72,6 +77,7 @@ export async function updateNodeData(
   return {
     list,
     hasReplicas: seats.size > 0,
+    deletions: deletionsOf(state),
     ...(recovery && { recovery }),
     ...(store.outline(DATA_NODES_NAME)?.isCopy && { isRestored: true }),
     ...state.flags,

@@ -5,6 +5,7 @@ import type { Context, Ref } from '@troupe/actors'
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
 import type { Stored } from '../../log/storage.ts'
+import { belongsTo, stopReplicas } from './deletions.ts'
 import { type Inventory, inventoryOf } from './inventory.ts'
 import { type NodeData, type NodeDataUpdate, updateNodeData } from './node-data.ts'
 import type { RegistryState } from '../node-replicas.ts'
@@ -32,6 +33,7 @@ export type StoreQuery =
   | { readonly for: 'keys'; readonly sharedWith: string }
   | { readonly for: 'lagging'; readonly keys: readonly KeyProgress[] }
   | { readonly for: 'schedule'; readonly group?: string }
+  | { readonly for: 'stop'; readonly group: string }
   | { readonly for: 'logs'; readonly group: string }
   | ({ readonly for: 'data nodes' } & NodeDataUpdate)
   | ({ readonly for: 'pause' } & PauseRequest)
@@ -44,6 +46,8 @@ interface Answers {
   /** Those of the given keys whose log on this node is missing or ends earlier. */
   lagging: KeyProgress[]
   inventory: Inventory
+  /** Stops the replicas without a disk of a group and its keys, which deletes them. */
+  stop: void
   schedule: ScheduledStart[]
   /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined
@@ -98,6 +102,11 @@ export async function answerQuery(
         .filter(({ at }) => at < Infinity)
     case 'logs':
       return store === undefined ? [] : await logsOfStoppedGroup(store, registryState, query.group)
+    case 'stop':
+      return await stopReplicas(
+        registryState,
+        spec => !spec.isDurable && belongsTo(query.group, spec.group, spec.options.isKeyed === true),
+      )
     case 'data nodes':
       return await updateNodeData(by, registryState, query)
     case 'inventory':

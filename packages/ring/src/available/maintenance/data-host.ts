@@ -1,4 +1,5 @@
-// What `canStop`, `decommission`, `acceptLoss` and `leave` do for available groups.
+// What `canStop`, `decommission`, `acceptLoss` and `leave` do for available groups. It is this package's only
+// data host, so it also tells the shards of replicated keys when those may be gone.
 //
 // Invariants:
 // - Nothing here moves data. A node is taken out of the member tables, as in a leave, and the new owners catch up.
@@ -6,6 +7,7 @@
 import { after, BehaviorUnavailable, InvalidCall, NodeLost, select, settled } from '@troupe/actors'
 import { clock, retry, type Sends, type Site, sites, supports } from '@troupe/actors/hosting'
 import type { DataHost, ReplicaMoveOptions } from '@troupe/actors/internal'
+import { reopenKeys } from '../../sharding/keys/reopen-keys.ts'
 import { storedFolders } from '../replica-store.ts'
 import { GroupView } from './group-view.ts'
 import { ensureAgent, findAgent, localReports, type NodeAgent, REPORT_TIMEOUT_MS } from './node-agent.ts'
@@ -30,9 +32,14 @@ export const availableData: DataHost = {
   },
   stopObstacles,
   finishCopies,
-  checkDecommission: async (by, node) => (await checkedSurvey(by, node)).groups.size > 0,
+  async checkDecommission(by, node) {
+    const { groups } = await checkedSurvey(by, node)
+    return groups.size === 0 ? undefined : groups.values().reduce((sum, view) => sum + view.countUnmoved(node, view), 0)
+  },
+  deleteReplicated: (by, group) => reopenKeys(by, group).then(() => 0),
   decommission,
   async acceptLoss(by, node) {
+    await reopenKeys(by)
     if (sites(by).some(({ name }) => name === node)) return false
     const { groups, nodes } = await survey(by)
     const isLost = groups.values().some(view => view.hasLostShardOn(node))

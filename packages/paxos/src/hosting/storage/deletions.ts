@@ -1,0 +1,57 @@
+// Deletes replicated groups from a node's store. Each node keeps the list of all deletions, and the nodes merge their
+// lists as they do those of the nodes with data. So a node that was absent, or was restored from a backup, catches up.
+//
+// Invariants:
+// - A group is founded with the latest generation that any node knows. Only a later deletion applies to it.
+// - A node removes replicas only when it first learns of a deletion, and stores the deletion after they are gone.
+// - From then on no replica of that group starts there, so a supervisor cannot repair what is being deleted.
+import type { RegistryState } from '../node-replicas.ts'
+import type { ReplicaSpec } from '../replica-spec.ts'
+import { forgetReplica } from './stored-values.ts'
+
+/** A deleted group with its keys. Generations count the deletions of the cluster. Stored, so the order is fixed. */
+export type Deletion = readonly [group: string, generation: number]
+
+const DELETIONS_NAME = 'deleted groups'
+
+/** True if the group `name` is `group` itself, or one of its keys. */
+export function belongsTo(group: string, name: string, isKeyed: boolean): boolean {
+  return isKeyed ? name.startsWith(`${group}/`) : name === group
+}
+export function isDeleted(deletions: readonly Deletion[], { group, options, generation = 0 }: ReplicaSpec): boolean {
+  return deletions.some(([name, at]) => generation < at && belongsTo(name, group, options.isKeyed === true))
+}
+export const latestGeneration = (deletions: readonly Deletion[]): number =>
+  Math.max(0, ...deletions.map(([, generation]) => generation))
+/** Keeps the latest deletion of each group. */
+export const mergeDeletions = (all: readonly Deletion[]): Deletion[] => [
+  ...new Map(all.toSorted((a, b) => a[1] - b[1])),
+]
+/** Returns the deletions of `all` that are not among the `known` ones. */
+export const newDeletions = (all: readonly Deletion[], known: readonly Deletion[]): Deletion[] =>
+  all.filter(([group, generation]) => !known.some(([name, at]) => name === group && at >= generation))
+
+export function deletionsOf(state: RegistryState): readonly Deletion[] {
+  return (state.deletions ??= (state.store?.note(DELETIONS_NAME) as { all: Deletion[] } | undefined)?.all ?? [])
+}
+
+/** Runs in a node's replica registry, which has a store. */
+export async function applyDeletions(state: RegistryState, all: readonly Deletion[]): Promise<void> {
+  const [store, { seats }] = [state.store!, state]
+  const added = newDeletions(all, deletionsOf(state))
+  if (added.length === 0) return
+  state.deletions = mergeDeletions([...deletionsOf(state), ...added])
+  const specs = [...seats.values()].flatMap(members => [...members.values()].filter(spec => isDeleted(added, spec)))
+  for (const { group, member } of specs)
+    if (seats.get(group)!.delete(member) && seats.get(group)!.size === 0) seats.delete(group)
+  await stopReplicas(state, spec => spec.isDurable && isDeleted(added, spec))
+  for (const { member } of specs) forgetReplica(store, member)
+  await store.sync()
+  if (specs.length > 0) store.compact()
+  store.setNote(DELETIONS_NAME, { all: state.deletions })
+  await store.sync()
+}
+export async function stopReplicas({ running }: RegistryState, test: (spec: ReplicaSpec) => boolean): Promise<void> {
+  const replicas = [...running.values()].flatMap(members => [...members.values()].filter(({ seat }) => test(seat)))
+  await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))
+}
