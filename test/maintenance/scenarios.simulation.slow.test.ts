@@ -386,3 +386,20 @@ test('the progress of a rebalance counts down once, although it takes several pl
     expect(moved).toBeGreaterThan(KEYS.length)
     expect(seen.map(one => one.moved + one.remaining)).toEqual(seen.map(() => moved))
   }))
+
+test('a decommission that removes the leaders of a group and of keys delays no call by an election timeout', () =>
+  withKeys(async s => {
+    const plain = replicated(tally, { name: 'plain' })
+    await s.on('a').spawn(plain)
+    const [group, keys] = [await s.on('b').spawn(plain), await s.open('b')]
+    await startHosts(await s.cluster.join('d'))
+    const refs = [group, ...KEYS.map(key => keys.at(key))]
+    await Promise.all(refs.map(ref => ref.ask.add()))
+    expect((await replicas(group).inspect()).leader).toMatch(/^a!/)
+    let isMoving = true
+    const callers = refs.map(async ref => {
+      for (; isMoving; await s.sleep(50)) await ref.with({ deadline: 500 }).ask.add()
+    })
+    const moved = s.on('c').decommission('a')
+    await Promise.all([moved.then(() => (isMoving = false)), ...callers])
+  }))

@@ -398,7 +398,7 @@ export class Replica<Command, Reply> {
     this.#outbox.send(from, { kind: 'fetch', decided: this.#decided })
   }
 
-  /** Starts the epoch of new members. The previous leader continues if it is still a voter. */
+  /** Starts the epoch of new members. The previous leader continues if it is still a voter, or else is replaced at once. */
   #enterEpoch(now: number): void {
     const { isLeading } = this.#leadership
     this.#leadership.broadcastProbe()
@@ -411,6 +411,12 @@ export class Replica<Command, Reply> {
     const ballot = this.#election.begin(this.#epoch, isLeading && this.#isVoter)
     if (ballot === undefined) this.#leadership.stepDown()
     else this.#leadership.campaign(ballot, now)
+    const { leader } = this.#outbox
+    if (leader === undefined || !this.#isVoter || this.voters.includes(leader)) return
+    if (this.#quiescence !== undefined) this.#quiescence.until = undefined
+    this.#rounds.hurry(now)
+    this.#wakesOthers = true
+    this.#startRound(now)
   }
 
   // ── rounds of heartbeats ──────────────────────────────────────────────────────────────────────────────────────
