@@ -13,8 +13,6 @@ import {
   CLAIM_WORDS,
   birthOf,
   ENDS,
-  MAX_FIRST_END,
-  PART_HEADER_BYTES,
   serialHigh,
   serialOf,
   CODE,
@@ -26,7 +24,7 @@ import { type PackedActor, type FenceAnswer, FENCE_KINDS, HANDOFF_WORDS, OFFER }
 import { EndsParcel, type HeldFrame, Parcel, wordsOf } from '../frames/frame.ts'
 import type { FrameHolder } from '../actors/live-actor.ts'
 import { MAX_PRIMITIVE_BYTES } from '../values/primitives.ts'
-import { FIRST_REMOTE_THREAD, SHARES } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { failForwarded } from './remote-ask.ts'
 import { ScratchFrame } from './scratch-frame.ts'
 import { entriesOf, sectionWords } from './sections.ts'
@@ -257,28 +255,8 @@ export class Outbound extends ScratchFrame {
     this.#ends = value instanceof EndsParcel
     this.parcel(at, value, 1)
   }
-  /** Adds the encoded value to the last frame of `stream`. Returns false if it needs a frame of its own. */
-  append(thread: number, stream: number): boolean {
-    if (!this.#canStream(thread)) return false
-    const start = CHANNEL_WORDS * 4 - PART_HEADER_BYTES
-    const { words, at } = this
-    const unused = -at & 3
-    words[start >> 2] = at + unused - start
-    words[(start >> 2) + 1] = frame.headWord(unused, frame.CHANNEL, 0, this.#ends ? ENDS : 0, this.count, this.encoding)
-    return (
-      this.core.platform.append?.(thread, stream, this.bytes, start, at + unused - start) === true &&
-      this.#settleEnds(true)
-    )
-  }
-  /** The ids of shared bytes are counted at the end of each frame, so such a value needs its own. */
-  #canStream(thread: number): boolean {
-    const isShared = this.encoding === frame.PACKED && this.bytes[CHANNEL_WORDS * 4] === SHARES
-    return thread < FIRST_REMOTE_THREAD && this.at <= MAX_FIRST_END && !isShared
-  }
-  /** A frame with a `stream` can get further values by `append`. */
-  channel(thread: number, message: ChannelFrame, system: boolean, alone: boolean, stream = 0): boolean {
+  channel(thread: number, message: ChannelFrame, system: boolean, alone: boolean): boolean {
     const words = this.words
-    if (stream !== 0 && !this.#canStream(thread)) stream = 0
     if (message.key !== this.#key) {
       this.#key = message.key
       this.#keyBirth = birthOf(message.key) << 16
@@ -287,7 +265,7 @@ export class Outbound extends ScratchFrame {
     }
     words[2] = this.#keyBirth | message.origin
     words[3] = this.#keyLow
-    words[4] = ((message.op & CODE) << 24) | this.#keyHigh | (stream === 0 ? 0 : this.at)
+    words[4] = ((message.op & CODE) << 24) | this.#keyHigh
     words[5] = message.seq
     words[6] = message.life
     words[7] = message.op > CODE ? wireTicketOf(message) : message.ticket
@@ -297,7 +275,7 @@ export class Outbound extends ScratchFrame {
       words[8] = message.claimAt
       words[9] = message.claimWord
     }
-    return this.#post(thread, frame.CHANNEL, flags, system, alone, false, stream)
+    return this.#post(thread, frame.CHANNEL, flags, system, alone)
   }
   /**
    * Sends the frame in the scratch buffer to an actor. Returns false if it is refused. A `system` frame may overtake
@@ -342,17 +320,9 @@ export class Outbound extends ScratchFrame {
     this.#post(thread, kind, 0, !inOrder, false, inOrder)
   }
 
-  #post(
-    thread: number,
-    kind: number,
-    flags: number,
-    system: boolean,
-    alone = false,
-    mustDeliver = false,
-    stream = 0,
-  ): boolean {
+  #post(thread: number, kind: number, flags: number, system: boolean, alone = false, mustDeliver = false): boolean {
     this.finish(kind, flags)
-    const posted = this.core.platform.post(thread, this.bytes, this.words[0]!, system, alone, mustDeliver, stream)
+    const posted = this.core.platform.post(thread, this.bytes, this.words[0]!, system, alone, mustDeliver)
     this.shrink()
     return this.#settleEnds(posted)
   }

@@ -8,7 +8,6 @@ import type { LiveActor } from '../actors/live-actor.ts'
 import type { Core } from './core.ts'
 import type { Undelivered } from '../actors/dead-letters.ts'
 import { CHANNEL_WORDS, ChannelFrame, CLAIM, CLAIM_WORDS, ENDS, readChannelFrame } from '../frames/channel-frame.ts'
-import { MAX_FIRST_END, PART_HEADER_BYTES, PUT } from '../frames/channel-frame.ts'
 import { type PackedError, type TroupeError, unpackError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
 import { FENCE, FENCE_KINDS, type FenceKind, FLUSH, FLUSHED } from '../frames/move-frame.ts'
@@ -60,7 +59,7 @@ export class Inbound {
         return this.#message(bytes, words, base, end, from, kind === frame.ASK, address, cell)
       }
       case frame.CHANNEL:
-        return this.#channel(bytes, words, base, length, from)
+        return this.#channel(bytes, words, base, end, from)
       case frame.CALL:
         return this.#call(bytes, words, base, end, from)
       case frame.HANDOFF:
@@ -156,35 +155,23 @@ export class Inbound {
     this.#core.routes.answerFence(address, kind, words[base + frame.FIRST_SENDER]!, words[base + 5]!)
   }
 
-  /** Passes on each value of a channel's frame. `lost` is the thread that it has come back from, if any. */
-  #channel(bytes: Uint8Array, words: Int32Array, base: number, length: number, from: number, lost?: number): void {
+  #channel(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): void {
     const { channels } = this.#core
-    const message = this.#channelFrame
-    const start = base * 4
-    const frameEnd = start + length
-    let head = words[base + 1]!
-    readChannelFrame(words, base, (head & (CLAIM << 8)) !== 0, message)
-    message.from = from
-    const firstEnd = words[base + 4]! & MAX_FIRST_END
-    let at = start + (CHANNEL_WORDS + (message.claimAt < 0 ? 0 : CLAIM_WORDS)) * 4
-    let end = firstEnd === 0 ? frameEnd - frame.unusedIn(head) : start + firstEnd
-    for (;;) {
-      const value = this.#channelValue(head, bytes, at, end)
-      if (lost !== undefined) channels.returned(message, value, lost)
-      else if (!channels.receiveHere(message, value)) channels.receive(message, value)
-      const part = start + ((end - start + 7) & ~7)
-      if (part >= frameEnd) return
-      head = words[(part >> 2) + 1]!
-      at = part + PART_HEADER_BYTES
-      end = part + words[part >> 2]! - frame.unusedIn(head)
-      if (message.op === PUT) message.seq = (message.seq + 1) | 0
-    }
+    const value = this.#readChannelFrame(bytes, words, base, end, from)
+    if (!channels.receiveHere(this.#channelFrame, value)) channels.receive(this.#channelFrame, value)
   }
-  #channelValue(head: number, bytes: Uint8Array, at: number, end: number): unknown {
+  /** Reads the header into `#channelFrame`, and returns the value. */
+  #readChannelFrame(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): unknown {
+    const head = words[base + 1]!
+    const message = this.#channelFrame
+    const flags = (head >>> 8) & 255
+    readChannelFrame(words, base, (flags & CLAIM) !== 0, message)
+    message.from = from
+    const at = (base + CHANNEL_WORDS + (message.claimAt < 0 ? 0 : CLAIM_WORDS)) * 4
     if ((head & 3) === frame.PACKED) {
       if (end - at <= MAX_EAGER_STRING_BYTES && isString(bytes, at))
         return this.#core.platform.codec.decode(bytes, at, end, undefined)
-      const parcel = new ((head & (ENDS << 8)) === 0 ? Parcel : EndsParcel)(bytes, at, end)
+      const parcel = new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
       if (bytes[at] === SHARES) parcel.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
       return parcel
     }
@@ -213,7 +200,11 @@ export class Inbound {
     const base = start >> 2
     const kind = frame.kindIn(words[base + 1]!)
     const core = this.#core
-    if (kind === frame.CHANNEL) return this.#channel(bytes, words, base, words[base]!, core.platform.thread, thread)
+    if (kind === frame.CHANNEL) {
+      const end = start + words[base]! - frame.unusedIn(words[base + 1]!)
+      const value = this.#readChannelFrame(bytes, words, base, end, core.platform.thread)
+      return core.channels.returned(this.#channelFrame, value, thread)
+    }
     if (kind === frame.HANDOFF) return core.handoffs.returned(words, base)
     if (kind !== frame.TELL && kind !== frame.ASK) return
     const to = this.target(words, base)

@@ -8,10 +8,6 @@
 //   consumer starts there, so it never reports a frame that may have been handled.
 // - A producer without room sets WANT and then reads HEAD. A consumer stores HEAD and then reads WANT. In any
 //   interleaving, at least one sees the other's write.
-// - A producer signals after it sets TIMED, and need not signal while TIMED stays set. It stores TAIL and then reads TIMED.
-//   The consumer's timer clears TIMED and then reads TAIL.
-// - The last frame may be OPEN. The producer extends it by a compare-and-swap of its length, and the consumer clears
-//   OPEN before it reads the frame. TAIL may lie inside such a frame, and so behind HEAD, until the next `publish`.
 
 /**
  * Indices of the header words of a ring buffer between two threads. The producer's and the consumer's words lie 128
@@ -19,20 +15,18 @@
  */
 export const TAIL = 0
 export const WANT = 16
-export const TIMED = 17
 export const HEAD = 32
 export const TAKEN = 33
 export const CLAIM = 48
 
 // The ring is a sequence of contiguous, 8-aligned records. A record's first word `n` gives its type:
-// - n > 0: a frame of n bytes, including this word. The frame of a stream has OPEN added to n.
+// - n > 0: a frame of n bytes, including this word.
 // - SKIP: the rest of the ring is unused, and the next record is at its start.
 // - n <= -16: a fragment of -n bytes: [n, flags, bytes of the whole frame, 0], then its part of the frame.
 //   If the fourth word is a ticket, the part is in a block instead (blocks.ts), and fills it unless it is the last.
 // Frames above a quarter of the ring are sent as fragments in the same ring, which keeps order and bounds memory.
 
 export const SKIP = -1
-export const OPEN: number = 1 << 30
 export const FRAGMENT_HEADER = 16
 /** Flags of a fragment. System frames overtake user frames, so one of each class may be incomplete at a time. */
 export const FIRST = 1

@@ -23,8 +23,6 @@ import type { SharedMemory } from './shared-memory.ts'
 /** The number of frames read from one sending thread's queue before the next thread's queue is served. */
 const FRAMES_PER_READ = 512
 const EVERYTHING = 0x3fff_ffff
-/** How long the last frames of a stream may stay unread, if their sender computes on without a pause. */
-const MAX_UNSIGNALLED_MS = 2
 
 export class Lanes {
   readonly memory: SharedMemory
@@ -52,8 +50,6 @@ export class Lanes {
    * One bit for each sending thread whose queue still has unread frames, although its shared "has data" bit is cleared.
    */
   readonly #pending: Int32Array
-  /** One bit for each sending thread that may publish without a signal. Each poll reads those lanes too. */
-  readonly #timed: Int32Array
   readonly #touched: LaneWriter[] = []
   /** The last scratch buffer and its word view, cached so that posting a frame allocates no view. */
   #scratch: Uint8Array = new Uint8Array(0)
@@ -78,7 +74,6 @@ export class Lanes {
     this.#writers = new Array<LaneWriter | undefined>(HUB + 1).fill(undefined)
     this.#readers = new Array<LaneReader | undefined>(memory.slots).fill(undefined)
     this.#pending = new Int32Array(this.#dirtyWords)
-    this.#timed = new Int32Array(this.#dirtyWords)
     // A thread that starts later must still be notified of the threads that are already dead.
     this.#changes = memory.threadTable.allGone().length > 0 ? -1 : memory.threadTable.changes(this.slot)
   }
@@ -87,7 +82,7 @@ export class Lanes {
    * Posts the first `length` bytes of a 4-aligned scratch buffer, whose first word is that length. Returns false if the
    * frame is refused: the backlog for that thread is full, or `reclaim` has been called for the thread.
    */
-  post(to: number, frame: Uint8Array, length: number, system: boolean, mustDeliver = false, stream = 0): boolean {
+  post(to: number, frame: Uint8Array, length: number, system: boolean, mustDeliver = false): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (frame !== this.#scratch) this.#adopt(frame)
     if (writer === undefined) return this.#holdUnsent(to, length, system || mustDeliver)
@@ -95,27 +90,19 @@ export class Lanes {
       writer.touched = true
       this.#touched.push(writer)
     }
-    return writer.post(this.#scratchWords, frame, length, system, mustDeliver, stream)
+    return writer.post(this.#scratchWords, frame, length, system, mustDeliver)
   }
 
   /**
    * Posts a frame to thread `to`, and at once makes it visible there, with all frames posted to that thread earlier.
    */
-  send(to: number, frame: Uint8Array, length: number, system: boolean, stream = 0): boolean {
+  send(to: number, frame: Uint8Array, length: number, system: boolean): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (frame !== this.#scratch) this.#adopt(frame)
     if (writer === undefined) return this.#holdUnsent(to, length, system)
-    const posted = writer.post(this.#scratchWords, frame, length, system, false, stream)
-    if (stream !== 0) writer.stream()
-    else writer.flush()
+    const posted = writer.post(this.#scratchWords, frame, length, system, false)
+    writer.flush()
     return posted
-  }
-  /** Adds a part of a scratch buffer to the last frame for thread `to`, if that frame is of `stream` and still unread. */
-  append(to: number, stream: number, bytes: Uint8Array, start: number, length: number): boolean {
-    const writer = this.#writers[to]
-    if (writer?.openStream !== stream) return false
-    if (bytes !== this.#scratch) this.#adopt(bytes)
-    return writer.append(this.#scratchWords, bytes, start, length)
   }
   /** Makes all later frames to thread `to`, including system frames, arrive after all frames posted so far. */
   barrier(to: number): void {
@@ -265,11 +252,6 @@ export class Lanes {
   #handleTableChange(receive: Receive): void {
     const { threadTable } = this.memory
     this.#changes = threadTable.changes(this.slot)
-    // What this thread sends from now on must not join a frame that a reader has found before the change.
-    for (let thread = 0; thread < threadTable.incarnations; thread++) {
-      const writer = this.#writers[thread]
-      if (writer !== undefined) writer.openStream = 0
-    }
     for (let thread = 0; thread < threadTable.incarnations; thread++) {
       if (thread === this.self || !threadTable.gone(thread)) continue
       if (this.#reportedGone[thread] !== true) this.#reportGone(thread, receive)
@@ -301,7 +283,7 @@ export class Lanes {
    * Returns a bit mask of 32 sending threads that may have unread frames, and clears their shared bits before reading.
    */
   #collect(word: number): number {
-    const remembered = (this.#pending[word] = this.#pending[word]! | this.#timed[word]!)
+    const remembered = this.#pending[word] as number
     if (Atomics.load(this.#words, this.#dirtyAt + word) === 0) return remembered
     return (this.#pending[word] = remembered | Atomics.exchange(this.#words, this.#dirtyAt + word, 0))
   }
@@ -315,28 +297,16 @@ export class Lanes {
     const reader = this.#readers[slot] ?? this.#reader(slot)
     if (reader === undefined) return true
     const published = reader.loadTail()
-    if (reader.isTimed) this.#readLater(slot, reader)
     if (this.memory.threadTable.changes(this.slot) !== this.#changes) {
       this.#handleTableChange(receive)
       if (this.#readers[slot] !== reader) return true
     }
     const writer = this.#writers[reader.from]
-    if (writer !== undefined) writer.streamed = 0
     if (writer?.stalled === true) {
       writer.flush()
       if (writer.hasRoomAgain()) this.onRoom?.(reader.from)
     }
     return reader.read(receive, budget, published)
-  }
-  #readLater(slot: number, reader: LaneReader): void {
-    const word = slot >> 5
-    const bit = 1 << (slot & 31)
-    if ((this.#timed[word]! & bit) !== 0) return
-    this.#timed[word]! |= bit
-    setTimeout(() => {
-      this.#timed[word]! &= ~bit
-      if (!this.fenced) reader.endTimed()
-    }, MAX_UNSIGNALLED_MS).unref()
   }
 
   /**

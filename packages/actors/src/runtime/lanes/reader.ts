@@ -7,7 +7,7 @@
 // - A frame whose first fragment went to an earlier reader, or whose rest never came, is dropped and counted in
 //   `broken`.
 
-import { FIRST, FRAGMENT_HEADER, HEAD, LAST, OPEN, SKIP, SYSTEM, TAIL, TAKEN, TIMED, WANT } from './lane.ts'
+import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, TAKEN, WANT } from './lane.ts'
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
@@ -62,26 +62,14 @@ export class LaneReader {
     return Atomics.load(this.#header, TAIL)
   }
 
-  /** True if the producer may publish frames without a signal. */
-  get isTimed(): boolean {
-    return this.#header[TIMED] !== 0
-  }
-  /** Makes the producer signal again, and wakes this thread for the frames so far. */
-  endTimed(): void {
-    Atomics.store(this.#header, TIMED, 0)
-    if (this.#isBefore(this.loadTail())) this.#threadTable.signal(this.#slot, this.#fromSlot)
-  }
-
   /** Delivers up to `budget` frames before position `tail`. Returns true if none of those is left. */
   read(receive: Receive, budget: number, tail = this.loadTail()): boolean {
     const words = this.#words
     let left = budget
-    // This is `#isBefore`, written out because a call for each frame shows in `pnpm costs`.
-    while (((tail - this.#at) | 0) > 0 && left > 0) {
+    while (this.#at !== tail && left > 0) {
       const at = this.#at & this.#mask
-      let length = words[at >> 2] as number
+      const length = words[at >> 2] as number
       if (length > 0) {
-        if ((length & OPEN) !== 0) length = Atomics.and(words, at >> 2, ~OPEN) & ~OPEN
         this.#take((length + 7) & ~7)
         receive(this.#bytes, words, at, length, this.from)
         left--
@@ -94,10 +82,7 @@ export class LaneReader {
       if (((this.#at - this.#released) | 0) >= this.#quarter) this.#release(tail)
     }
     if (this.#at !== this.#released) this.#release(tail)
-    return !this.#isBefore(tail)
-  }
-  #isBefore(position: number): boolean {
-    return ((position - this.#at) | 0) > 0
+    return this.#at === tail
   }
 
   /** Discards incomplete frames because their sender is dead, and counts them as broken. */

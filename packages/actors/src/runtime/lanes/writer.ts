@@ -8,25 +8,10 @@
 // - Written frames are published by `flush` at the latest, or once a batch has accumulated. The first batch after a
 //   flush is small, so that the consumer works while the producer goes on. Later ones double, up to BATCH_BYTES.
 //   While both ends share a core, all batches are full ones: each wake-up would only interrupt the producer.
-// - `stream` publishes at once, but may owe the signal until the running code and its microtasks have ended.
-// - `append` extends only the last frame, and only while the consumer has not begun to read it. The addition is
-//   published with that frame.
 // - After `flush`, either no frame waits or WANT is set, so that the consumer signals when it has made room.
 
 import { Backlog, copyFrame, padded } from './backlog.ts'
-import {
-  FIRST,
-  FRAGMENT_HEADER,
-  HEAD,
-  LAST,
-  OPEN,
-  SKIP,
-  SYSTEM,
-  TAIL,
-  TIMED,
-  WANT,
-  maxUnfragmentedBytes,
-} from './lane.ts'
+import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, WANT, maxUnfragmentedBytes } from './lane.ts'
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
@@ -52,9 +37,6 @@ const SMALL_FRAME_BYTES = 256
  * contends for the consumer's cache line.
  */
 const POSTS_PER_ROOM_CHECK = 32
-/** The first frames of a stream each wake the consumer, so that a lone one or a few are never late. */
-const EAGER_FRAMES = 4
-const FRAMES_PER_WAKE_UP = 64
 
 export class LaneWriter {
   readonly from: number
@@ -63,14 +45,6 @@ export class LaneWriter {
   touched = false
   /** True if any frame waits in a backlog. The hot path checks only this flag. */
   stalled = false
-  /** How many values `stream` and `append` have published since this thread last paused or heard from the consumer. */
-  streamed = 0
-  /** The stream that may extend the last frame, or 0. `#openAt` is that frame's offset in the ring. */
-  openStream = 0
-  #openAt = 0
-  #openLength = 0
-  #owesSignal = false
-  #isPauseAwaited = false
   readonly #fromSlot: number
   readonly #toSlot: number
   readonly #threadTable: ThreadTable
@@ -134,45 +108,15 @@ export class LaneWriter {
     return this.stalled || head !== this.#tail ? head : undefined
   }
 
-  /** Posts the frame at the start of a scratch buffer, which `stream` may then extend. Returns false if it is refused. */
-  post(
-    words: Int32Array,
-    bytes: Uint8Array,
-    length: number,
-    system: boolean,
-    mustDeliver: boolean,
-    stream = 0,
-  ): boolean {
-    this.openStream = 0
+  /** Posts the frame at the start of a scratch buffer. Returns false if the frame is refused. */
+  post(words: Int32Array, bytes: Uint8Array, length: number, system: boolean, mustDeliver: boolean): boolean {
     const free = !this.stalled || (system && this.#system.messages === 0 && this.#ahead.length === 0)
     if (free && length <= this.#maxUnfragmented && this.#write(words, bytes, 0, length)) {
-      if (stream !== 0) this.#keepOpen(stream, length)
       const batch = length <= SMALL_FRAME_BYTES ? this.#batch : this.#maxBatch
       if (((this.#tail - this.#published) | 0) >= batch) this.#publishBatch()
       return true
     }
     return this.#queue(words, bytes, length, system, mustDeliver)
-  }
-  #keepOpen(stream: number, length: number): void {
-    this.openStream = stream
-    this.#openAt = (this.#tail - padded(length)) & this.#mask
-    this.#words[this.#openAt >> 2] = this.#openLength = length | OPEN
-  }
-  /** Adds `length` bytes to the open frame, at its next multiple of 8. Returns false if they need a frame of their own. */
-  append(words: Int32Array, bytes: Uint8Array, from: number, length: number): boolean {
-    const offset = padded(this.#openLength & ~OPEN)
-    const at = this.#openAt + offset
-    const size = padded(length)
-    if (offset + size > this.#maxBatch || at + size > this.#ring || size > this.#free()) return false
-    if (this.#threadTable.fenced(this.#fromSlot, this.from)) return false
-    copyFrame(words, bytes, from, this.#words, this.#bytes, at, length)
-    const extended = (offset + length) | OPEN
-    if (Atomics.compareExchange(this.#words, this.#openAt >> 2, this.#openLength, extended) !== this.#openLength)
-      return false
-    this.#openLength = extended
-    this.#tail = (this.#tail + size) | 0
-    if (++this.streamed % FRAMES_PER_WAKE_UP === 0) this.flush()
-    return true
   }
   #publishBatch(): void {
     this.#batch = Math.min(2 * this.#batch, this.#maxBatch)
@@ -194,29 +138,7 @@ export class LaneWriter {
     if (this.#tail === this.#published || this.#threadTable.fenced(this.#fromSlot, this.from)) return
     Atomics.store(this.#header, TAIL, this.#tail)
     this.#published = this.#tail
-    this.#owesSignal = false
     this.#threadTable.signal(this.#toSlot, this.#fromSlot)
-  }
-
-  /** Like `flush`, but frames that follow each other share a wake-up, which costs many times as much as a frame. */
-  stream(): void {
-    const count = ++this.streamed
-    if (count <= EAGER_FRAMES || count % FRAMES_PER_WAKE_UP === 0 || this.stalled) return this.flush()
-    if (this.#threadTable.fenced(this.#fromSlot, this.from)) return
-    Atomics.store(this.#header, TAIL, (this.#published = this.#tail))
-    this.#owesSignal = Atomics.load(this.#header, TIMED) !== 0
-    if (!this.#owesSignal) {
-      // The sender may compute for long after any frame, so the consumer must look for the last ones by itself.
-      Atomics.store(this.#header, TIMED, 1)
-      this.#threadTable.signal(this.#toSlot, this.#fromSlot)
-    }
-    if (!this.#isPauseAwaited) process.nextTick(this.#onPause)
-    this.#isPauseAwaited = true
-  }
-  readonly #onPause = (): void => {
-    if (this.#owesSignal) this.#threadTable.signal(this.#toSlot, this.#fromSlot)
-    this.#owesSignal = this.#isPauseAwaited = false
-    this.streamed = 0
   }
 
   flush(): void {

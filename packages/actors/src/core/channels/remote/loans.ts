@@ -6,7 +6,6 @@
 // - Only the home that has opened a loan sends values for it, so they arrive in order. Its last frame is TAKEN or FAILED.
 // - A loan moves with its home, but its waiter does not. The loop opens another one when it has used up its values.
 import { PREFETCHED, TAKEN, VALUE } from '../../frames/channel-frame.ts'
-import { MIN_STREAM_ROOM } from '../../platform.ts'
 import type { Home } from '../home.ts'
 import { RemoteWaiter } from './remote-waiter.ts'
 import type { HeldValue } from '../value.ts'
@@ -19,13 +18,11 @@ export const refillOf = (prefetch: number): number => Math.ceil(prefetch / 2)
 /** A receiver that queues again after each value, as long as its loop has room for more. */
 class PrefetchWaiter extends RemoteWaiter {
   readonly #refill: number
-  readonly #stream: number
   #demand: number
 
   constructor(home: Home, thread: number, ticket: number, prefetch: number) {
     super(home, thread, ticket, undefined)
     this.#refill = refillOf(prefetch)
-    this.#stream = home.core.channels.nextIncarnation()
     this.#demand = prefetch
   }
   override refill(): void {
@@ -37,8 +34,7 @@ class PrefetchWaiter extends RemoteWaiter {
 
   protected override tell(op: number, value?: HeldValue): void {
     const { core, chan, peers, receivers } = this.home
-    const stream = op === VALUE && this.#demand > MIN_STREAM_ROOM ? this.#stream : 0
-    core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, PREFETCHED, 0, value, stream)
+    core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, PREFETCHED, 0, value)
     if (op !== VALUE) peers!.waiters.drop(this)
     else if (--this.#demand > 0) receivers.add(this)
   }
