@@ -25,15 +25,15 @@ export interface Receiver<T> extends AsyncIterable<T> {
    */
   receive(options?: WaitOptions): Promise<Received<T>>
   /**
-   * Takes a value if there is one, without waiting; otherwise `undefined`. If the channel lives on another thread, the
-   * first call only asks for the value: try again.
+   * Takes a value if there is one, without waiting; otherwise `undefined`. If the channel lives on another thread and has no
+   * capacity or a very large value, the first call only asks for the value: try again.
    */
   tryReceive(): Received<T> | undefined
   /** Returns a case for `select` that receives the next value from this channel. */
   receiving(): Case<Received<T>>
   /**
    * The channel's values, for a `for await` loop with options. With `prefetch`, the loop needs no round trip to another
-   * thread for each value. When it ends early or is stopped, the values that it has not used return to the channel.
+   * node for each value. When it ends early or is stopped, the values that it has not used return to the channel.
    */
   values(options?: ValuesOptions): AsyncIterable<T>
 }

@@ -33,6 +33,7 @@ export class ProbePlatform implements ThreadPlatform {
   readonly thread = PROBE_THREAD
   readonly threads = 2
   readonly threadIdCount = 2
+  readonly isVacated = (): boolean => false
   readonly methods = new SimSymbols()
   readonly protocols = new SimSymbols()
   readonly #random = new Random(1)

@@ -15,15 +15,27 @@ import type { World } from '../../src/testing/simulation/world.ts'
 
 type AnyEnd = Channel<any> | Sender<any> | Receiver<any>
 
-export type CoresOptions = Partial<Pick<SimProcessOptions, 'seed' | 'latency' | 'lane'>>
+export type CoresOptions = Partial<Pick<SimProcessOptions, 'seed' | 'latency' | 'lane'>> & {
+  /** Whether buffers may be in rings. Without them, all channels behave like those that a ring cannot serve. */
+  readonly rings?: boolean
+}
 
-/** Runs on three simulated cores; fails when the promise does, or waits for ever. */
-export function onCores(run: (cores: Cores) => Promise<void>, options: CoresOptions = {}): Promise<void> {
-  const { seed = 1, latency = 1, lane } = options
-  return runWorld(
-    { seed, count: 3, limits: defaultLimits, latency, steps: 1_000_000, ...(lane !== undefined && { lane }) },
-    (sim, world) => run(new Cores(sim, world)),
-  )
+/** Runs on three simulated cores, by default with rings and then without. Fails when the promise does, or waits for ever. */
+export async function onCores(run: (cores: Cores) => Promise<void>, options: CoresOptions = {}): Promise<void> {
+  const { seed = 1, latency = 1, lane, rings } = options
+  for (const hasRings of rings === undefined ? [true, false] : [rings]) {
+    await runWorld(
+      { seed, count: 3, limits: defaultLimits, latency, steps: 1_000_000, ...(lane !== undefined && { lane }) },
+      (sim, world) => {
+        if (!hasRings) Object.assign(world, { ringMemory: undefined })
+        return run(new Cores(sim, world))
+      },
+    )
+  }
+}
+/** Runs a scenario of the protocol between a home and its proxies, which a ring would bypass. */
+export function atHomes(run: (cores: Cores) => Promise<void>, options: CoresOptions = {}): Promise<void> {
+  return onCores(run, { ...options, rings: false })
 }
 
 export class Cores {

@@ -91,6 +91,7 @@ interface Frame {
 }
 
 export class ExploredThread implements ThreadPlatform {
+  readonly isVacated = (): boolean => false
   readonly transit = new TransitLimit()
   readonly vault = undefined
   vaultOf = (): [] => []

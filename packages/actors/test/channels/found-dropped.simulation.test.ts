@@ -124,25 +124,28 @@ describe('an end in a value that was to be sent is let go', () => {
     }))
 
   test.each(['wait', 'dropOldest'] as const)('where the way to its home is lost: %s', overflow =>
-    onCollected(async cores => {
-      const channel = cores.channel<unknown>(1, { capacity: 1, overflow })
-      const [sender, there] = [cores.give(channel, 0), cores.give(channel, 2)]
-      await cores.sim.sleep(20)
-      overwrite(cores, 1)
-      // it does not hear that the home has gone on
-      const releases = [cores.hold(1, 0), cores.hold(0, 1)]
-      await cores.call(there)
-      await leavesNothing(cores, [channel, sender], 0, async value => {
-        const sent = sender.send(value)
-        sent.catch(() => {})
-        cores.sim.loseThread(2)
-        await cores.sim.sleep(50)
-        for (const release of releases) release()
-        expect(await cores.fate(sent)).toEqual(
-          overflow === 'wait' ? expect.objectContaining({ code: 'thread-lost' }) : undefined,
-        )
-      })
-    }),
+    onCollected(
+      async cores => {
+        const channel = cores.channel<unknown>(1, { capacity: 1, overflow })
+        const [sender, there] = [cores.give(channel, 0), cores.give(channel, 2)]
+        await cores.sim.sleep(20)
+        overwrite(cores, 1)
+        // it does not hear that the home has gone on
+        const releases = [cores.hold(1, 0), cores.hold(0, 1)]
+        await cores.call(there)
+        await leavesNothing(cores, [channel, sender], 0, async value => {
+          const sent = sender.send(value)
+          sent.catch(() => {})
+          cores.sim.loseThread(2)
+          await cores.sim.sleep(50)
+          for (const release of releases) release()
+          expect(await cores.fate(sent)).toEqual(
+            overflow === 'wait' ? expect.objectContaining({ code: 'thread-lost' }) : undefined,
+          )
+        })
+      },
+      { rings: false },
+    ),
   )
 
   test.each(['send', 'select'] as const)('by a home that comes to the %s itself', way =>
@@ -175,23 +178,26 @@ describe('an end in a value that was to be sent is let go', () => {
     }))
 
   test('where a home cannot go with it', () =>
-    onCollected(async cores => {
-      const home = cores.channel<unknown>(0, { capacity: 4 })
-      const channel = cores.give(home, 1)
-      await leavesNothing(cores, [home, channel], 0, async value => {
-        // one is in a value that can be packed, one in the value that cannot, before what cannot
-        for (const one of [value, [value, new Price(1)]]) await home.send(one)
-        let failed = 0
-        before.pack = () => {
-          failed++
-          throw new Error('cannot pack')
-        }
-        await cores.until(() => channel.tryReceive() !== undefined || failed > 2)
-        expect(pins(cores, 0)).toBe(1)
-        reset()
-        for (let i = 0; i < 2; i++) expect(home.tryReceive()).toMatchObject({ value: {} })
-      })
-    }))
+    onCollected(
+      async cores => {
+        const home = cores.channel<unknown>(0, { capacity: 4 })
+        const channel = cores.give(home, 1)
+        await leavesNothing(cores, [home, channel], 0, async value => {
+          // one is in a value that can be packed, one in the value that cannot, before what cannot
+          for (const one of [value, [value, new Price(1)]]) await home.send(one)
+          let failed = 0
+          before.pack = () => {
+            failed++
+            throw new Error('cannot pack')
+          }
+          await cores.until(() => channel.tryReceive() !== undefined || failed > 2)
+          expect(pins(cores, 0)).toBe(1)
+          reset()
+          for (let i = 0; i < 2; i++) expect(home.tryReceive()).toMatchObject({ value: {} })
+        })
+      },
+      { rings: false },
+    ))
 })
 
 describe('an end in a case of a select is let go, if another case has won,', () => {

@@ -4,7 +4,7 @@ import { behavior, type GoContext, goroutine, type Receiver, type Ref, select, t
 import { simulate } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 import { Copier } from '../../src/core/values/copy.ts'
-import { chanOf, onCores } from './cores.ts'
+import { atHomes, chanOf, onCores } from './cores.ts'
 import { until } from './placement.ts'
 import { Price } from './price.ts'
 
@@ -16,7 +16,7 @@ const witness = behavior(import.meta, {
 
 describe('a getter in the value', () => {
   test('that sends as well takes no more room than was promised', () =>
-    onCores(async cores => {
+    atHomes(async cores => {
       const home = cores.channel<object>(0, { capacity: 2 })
       const channel = cores.give(home, 1)
       await Promise.all([channel.send({}), home.receive()])
@@ -34,6 +34,25 @@ describe('a getter in the value', () => {
       expect(buffer.count).toBe(2)
       expect(granted).toBe(0)
     }))
+
+  test('that sends as well does not overfill a ring', () =>
+    onCores(
+      async cores => {
+        const channel = cores.give(cores.channel<object>(0, { capacity: 2 }), 1)
+        const results: boolean[] = []
+        const nesting = (depth: number): object => ({
+          get inner() {
+            if (depth < 6) results.push(channel.trySend(nesting(depth + 1)))
+            return depth
+          },
+        })
+        results.push(channel.trySend(nesting(0)))
+        const received = [channel.tryReceive(), channel.tryReceive(), channel.tryReceive()]
+        expect(results.filter(Boolean)).toHaveLength(2)
+        expect(received).toEqual([{ value: { inner: 6 } }, { value: { inner: 5 } }, undefined])
+      },
+      { rings: true },
+    ))
 
   test.each([
     ['where the home is', 0],
@@ -62,7 +81,7 @@ describe('a getter in the value', () => {
       expect(await home.receive()).toMatchObject({ done: true })
       await cores.sim.sleep(20)
       expect(await home.receive()).toMatchObject({ done: true })
-      expect(chanOf(home).home).toMatchObject({ state: 'closed', granted: 0 })
+      expect([home.closed, chanOf(home).home!.granted]).toEqual([true, 0])
     }),
   )
   test.each(['send', 'trySend', 'select'] as const)(
@@ -132,12 +151,15 @@ const asksFirst = goroutine(
     return await value!.ref.ask.who()
   },
 )
-test('what has moved with a channel’s home is its receiver’s own', () =>
-  simulate(1, async sim => {
-    const channel = sim.channel<{ ref: Ref<typeof witness> }>({ capacity: 1 })
-    const ref = await sim.spawn(witness, undefined, { on: thread(0) })
-    await channel.send({ ref })
-    const task = sim.go(asksFirst(channel, 'try'), { on: thread(1) })
-    expect(await task.done).toBe(task.id)
-    expect(chanOf(channel).home).toBeUndefined()
-  }))
+test.each(['wait', 'dropOldest'] as const)(
+  'a ref that a try takes from another thread is its receiver’s own: %s',
+  overflow =>
+    simulate(1, async sim => {
+      const channel = sim.channel<{ ref: Ref<typeof witness> }>({ capacity: 1, overflow })
+      const ref = await sim.spawn(witness, undefined, { on: thread(0) })
+      await channel.send({ ref })
+      const task = sim.go(asksFirst(channel, 'try'), { on: thread(1) })
+      expect(await task.done).toBe(task.id)
+      expect(chanOf(channel).home === undefined).toBe(overflow !== 'wait') // without a ring, the home has moved
+    }),
+)

@@ -2,7 +2,7 @@
 // go or take odd things along, closes that are not known everywhere, what is under way through a thread that is lost.
 import { after, type Receiver, select } from '@troupe/actors'
 import { afterEach, describe, expect, test } from 'vitest'
-import { chanOf, type Cores, onCores } from './cores.ts'
+import { atHomes, chanOf, type Cores, onCores } from './cores.ts'
 import { before, cannotUnpack, Price, reset } from './price.ts'
 
 afterEach(reset)
@@ -20,7 +20,7 @@ describe('a home that is asked to come', () => {
   }
 
   test('stays where it is while a value of it cannot be packed, and keeps all', () =>
-    onCores(async cores => {
+    atHomes(async cores => {
       const home = cores.channel<unknown>(0, { capacity: 4 })
       const channel = cores.give(home, 1)
       for (const value of [0, new Price(1), 2]) await home.send(value)
@@ -37,7 +37,7 @@ describe('a home that is asked to come', () => {
     }))
 
   test('does not try to go again and again, if it cannot', () =>
-    onCores(async cores => {
+    atHomes(async cores => {
       const home = cores.channel<unknown>(0, { capacity: 201 })
       const channel = cores.give(home, 1)
       for (const value of [...range(200), new Price(1)]) await home.send(value)
@@ -78,6 +78,7 @@ describe('a home that is asked to come', () => {
       expect(await channel.receive()).toEqual({ value: 0 })
       await expect(channel.receive()).rejects.toThrow('cannot unpack')
       expect(await channel.receive()).toEqual({ value: 2 })
+      reset()
     }))
 
   test('comes with an end of a channel that is lost', () =>
@@ -97,7 +98,7 @@ describe('a home that is asked to come', () => {
     }))
 
   test('stays with more values than a thread packs at once, and comes when there are fewer', () =>
-    onCores(async cores => {
+    atHomes(async cores => {
       const home = cores.channel<number>(0, { capacity: 5_000 })
       const channel = cores.give(home, 1)
       for (const i of range(5_000)) home.trySend(i)
@@ -171,7 +172,7 @@ describe('a channel that is closed is known to be', () => {
 test('who has something under way to the home that has come hears of it when the thread on the way is lost', async () => {
   let broken = 0
   for (let seed = 1; seed <= 12; seed++) {
-    await onCores(
+    await atHomes(
       async cores => {
         const channel = cores.give(cores.channel<number>(1, { capacity: 3 }), 0)
         const begun: Promise<unknown>[] = []

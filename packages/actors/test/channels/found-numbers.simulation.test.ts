@@ -2,7 +2,7 @@
 // that shows it.
 import { describe, expect, test } from 'vitest'
 import type { Proxy } from '../../src/core/channels/remote/proxy.ts'
-import { chanOf, type Cores, onCores } from './cores.ts'
+import { atHomes, chanOf, type Cores, onCores } from './cores.ts'
 
 const range = (n: number): number[] => Array.from({ length: n }, (_, i) => i)
 
@@ -93,13 +93,13 @@ test.each([2 ** 31, 2 ** 32, Number.MAX_SAFE_INTEGER])('a capacity of %i is room
     })()
     await sends
     expect(await Array.fromAsync(home)).toEqual(range(20))
-    expect(chanOf(home).home).toMatchObject({ state: 'closed', granted: 0 })
+    expect([home.closed, chanOf(home).home!.granted]).toEqual([true, 0])
   }),
 )
 test.each([2 ** 31, 2 ** 32, Number.MAX_SAFE_INTEGER])(
   'of a capacity of %i some is promised to who sends beside others',
   capacity =>
-    onCores(async cores => {
+    atHomes(async cores => {
       const home = cores.channel<number>(0, { capacity })
       const channel = cores.give(home, 1)
       await home.send(1)

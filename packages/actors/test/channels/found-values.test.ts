@@ -181,4 +181,5 @@ test('receive() rejects where a codec fails, and never throws; the next value is
     expect(() => received.push(channel.receive())).not.toThrow()
     await expect(received[0]).rejects.toThrow('cannot unpack')
     expect(await channel.receive()).toEqual({ value: 2 })
+    reset()
   }))

@@ -96,11 +96,11 @@ describe.each([0, 8])('values({ signal, prefetch: %i })', prefetch => {
 })
 
 describe.each([
-  ['thread', thread(1)],
-  ['node', node('b')],
-])('values({ prefetch }) on another %s', (_, on) => {
+  ['thread', thread(1), upTo(10, 1)],
+  ['node', node('b'), [8, 9, ...upTo(8, 1)]],
+])('values({ prefetch }) on another %s', (_, on, others) => {
   test.each<Ending>(['break', 'a throw', 'a stop in a sleep', 'a stop that its body ignores'])(
-    'gives its values back after %s, before other receivers see the end',
+    'leaves its unused values to other receivers after %s, before those see the end',
     ending =>
       forSeeds(async cluster => {
         const a = cluster.system('a')
@@ -110,7 +110,7 @@ describe.each([
         const rest = Array.fromAsync(jobs)
         await a.sleep(200)
         await task.stop()
-        expect([received, await rest]).toEqual([[0], [8, 9, ...upTo(8, 1)]])
+        expect([received, await rest]).toEqual([[0], others])
       }),
   )
 
@@ -171,14 +171,17 @@ const iterate = <T>(from: Receiver<T>, prefetch: number): AsyncIterator<T> =>
   from.values({ prefetch })[Symbol.asyncIterator]()
 
 describe('values({ prefetch }) between threads', () => {
-  test('sends at most one frame for 16 values', () =>
-    onCores(async cores => {
-      const jobs = fill(cores.channel<number>(0, { capacity: 800 }), 800)
-      const ends = [1, 2].map(to => cores.give(jobs, to))
-      const shares = await Promise.all(ends.map(end => Array.fromAsync(end.values({ prefetch: 64 }))))
-      expect(sorted(shares.flat())).toEqual(upTo(800))
-      for (const [n, end] of ends.entries()) expect(chanOf(end).proxy!.sent).toBeLessThan(shares[n]!.length / 16)
-    }))
+  test('sends no frames for values in a ring', () =>
+    onCores(
+      async cores => {
+        const jobs = fill(cores.channel<number>(0, { capacity: 800 }), 800)
+        const ends = [1, 2].map(to => cores.give(jobs, to))
+        const shares = await Promise.all(ends.map(end => Array.fromAsync(end.values({ prefetch: 64 }))))
+        expect(sorted(shares.flat())).toEqual(upTo(800))
+        for (const end of ends) expect(chanOf(end).proxy?.sent ?? 0).toBeLessThan(10)
+      },
+      { rings: true },
+    ))
 
   /** Three threads read with loops that each end after `perLoop` values, and take the home from each other. */
   async function readWhileMoving(cores: Cores, seed: number, perLoop: number): Promise<number[][]> {

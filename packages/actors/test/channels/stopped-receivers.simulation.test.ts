@@ -2,7 +2,7 @@
 import { behavior, type Channel, goroutine, node, type Receiver, select, thread } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
-import { type Cores, onCores } from './cores.ts'
+import { atHomes, type Cores, onCores } from './cores.ts'
 
 type How = 'receive' | 'for await' | 'prefetch' | 'select'
 let received: number[] = []
@@ -119,7 +119,7 @@ describe('values that have left their home', () => {
   }
 
   test('return in their order, ahead of a full buffer', () =>
-    onCores(async cores => {
+    atHomes(async cores => {
       const jobs = cores.channel<number>(0, { capacity: 1 })
       await stopReceivers(cores, jobs, JOBS)
       jobs.trySend(4)

@@ -96,10 +96,11 @@ class Streams {
 }
 
 /** Runs the streams of a seed; gives how often a home has moved. */
-function run(seed: number): Promise<number> {
+function run(seed: number, hasRings = false): Promise<number> {
   const random = new Random(seed + 2 ** 33)
-  return runWorld({ seed, count: 4, limits: defaultLimits, latency: 3, steps: 300_000 }, async (sim, { threads }) => {
-    const cores = threads.map(({ core }) => core)
+  return runWorld({ seed, count: 4, limits: defaultLimits, latency: 3, steps: 300_000 }, async (sim, world) => {
+    if (!hasRings) Object.assign(world, { ringMemory: undefined })
+    const cores = world.threads.map(({ core }) => core)
     const anyCore = (): Core => cores[random.below(4)]!
     const channels = Array.from({ length: 1 + random.below(3) }, () => {
       const capacity = [0, 0, 1, 2, 5, 16][random.below(6)]!
@@ -124,7 +125,7 @@ function run(seed: number): Promise<number> {
 
 test('streams come out even', async () => {
   let moves = 0
-  for (let seed = 1; seed <= SEEDS; seed++) moves = Math.max(moves, await run(seed))
+  for (let seed = 1; seed <= SEEDS; seed++) moves = Math.max(moves, await run(seed), await run(seed, true))
   expect(moves).toBeGreaterThan(2)
 }, 120_000)
 

@@ -1,5 +1,7 @@
 // A channel's home holds its buffer and wait queues. All operations on the channel are serialized on the home's thread.
 //
+// While the buffer is in a ring (ring/), the home only keeps track of its peers.
+//
 // Invariants, as in Go's chan.go:
 // - No receiver waits while a value is available to it, and no sender waits while there is room.
 // - buffer.count + granted <= capacity, where `granted` is the credit of other threads (peers.ts). Only a `trySend` on
@@ -16,6 +18,7 @@ import { type Loan, stopPrefetches } from './remote/loans.ts'
 import type { ChannelPeers } from './remote/peers.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './remote/readiness.ts'
 import type { Room } from './remote/room.ts'
+import type { RingControl } from './ring/control.ts'
 import { RECEIVES, SENDS } from './moves/sides.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
@@ -52,6 +55,8 @@ export class Home {
   loans: Loan[] | undefined = undefined
   /** Set while there are peers, if the channel has a buffer that makes senders wait. */
   room: Room | undefined = undefined
+  /** Set beside `room` if the buffer can be in a ring. */
+  ringControl: RingControl | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
   received = 0
@@ -62,6 +67,8 @@ export class Home {
   awaitedFlags = 0
   /** While this is positive, receivers get neither values nor the end, since an earlier value is on its way back. */
   pauses = 0
+  /** True while senders wait too, because earlier ones are on their way back from a ring. */
+  areSendersPaused = false
   /** How many values at the front of the buffer have returned since the latest pause began. */
   #returned = 0
   #hasEndedReceiver = false
@@ -88,7 +95,8 @@ export class Home {
 
   /** Which operations would not have to wait, as the flags of readiness.ts. Credit counts as room: it can be revoked. */
   get readiness(): number {
-    const { state, buffer } = this
+    const { state, buffer, chan } = this
+    if (chan.port !== undefined) return chan.port.readiness
     if (state === 'closed' && buffer.count === 0 && this.pauses === 0) return CAN_RECEIVE | CAN_SEND | IS_DRAINED
     const canReceive = buffer.count > 0 || this.senders.first !== undefined
     const canSend = state !== 'open' || buffer.count < this.capacity || !this.blocked
@@ -114,7 +122,7 @@ export class Home {
       receiver.deliver(takeOffered(value))
       return true
     }
-    if (hasSlot || this.#takeRoom()) {
+    if (hasSlot || ((isTry || !this.areSendersPaused) && this.#takeRoom())) {
       this.buffer.push(takeOffered(value))
       this.room?.publish()
       if (this.receivers.first !== undefined) this.settle()
@@ -162,6 +170,7 @@ export class Home {
     if (buffer.count > 0) {
       const value = buffer.shift()
       if (this.#returned > 0) this.#returned--
+      this.ringControl?.onValueTaken()
       if (this.senders.first !== undefined) this.#admit()
       this.peers?.grantCredit()
       this.room?.publish()
@@ -182,6 +191,7 @@ export class Home {
   /** Takes back the value of a stopped receiver, ahead of later values, even if the channel is full or closed. */
   putBack(value: HeldValue): void {
     const { buffer, core, chan } = this
+    chan.leaveRing()
     if (this.#hasEndedReceiver || this.peers?.hasSentEnd) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
     buffer.insert(this.overflow === 'wait' ? this.#returned++ : 0, value)
     if (this.state === 'closed') this.peers?.retractEnd()
@@ -196,6 +206,7 @@ export class Home {
     const { promise, resolve } = Promise.withResolvers<void>()
     void withTimeout(this.core, MAX_PAUSE_MS, promise).then(() => {
       if (--this.pauses === 0 && this.chan.home === this) this.settle()
+      this.ringControl?.retry()
     })
     return resolve
   }
@@ -204,6 +215,7 @@ export class Home {
 
   /** Queues a waiter, and matches it at once if possible. */
   enter(waiter: Waiter, sends: boolean): void {
+    if (this.chan.port !== undefined) return this.chan.port.enter(waiter, sends)
     ;(sends ? this.senders : this.receivers).add(waiter)
     this.settle()
   }
@@ -220,6 +232,7 @@ export class Home {
         madeProgress = true
         const value = buffer.shift()
         if (this.#returned > 0) this.#returned--
+        this.ringControl?.onValueTaken()
         if (this.senders.first === undefined) this.room?.publish()
         receiver.deliver(value)
       }
@@ -258,7 +271,7 @@ export class Home {
   /** Moves the values of waiting senders into free buffer space. Returns true if it moved any. */
   #admit(): boolean {
     let any = false
-    while (this.state === 'open' && this.senders.first !== undefined && this.#takeRoom()) {
+    while (this.state === 'open' && !this.areSendersPaused && this.senders.first !== undefined && this.#takeRoom()) {
       const sender = this.#takeSender()
       if (sender === undefined) break
       any = true

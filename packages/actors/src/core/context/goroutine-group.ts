@@ -72,7 +72,7 @@ class GoroutineGroup implements WaitNode {
   readonly #outcome = Promise.withResolvers<unknown[]>()
   /** The goroutines that have yet to start. Undefined once there are none, or the group has failed. */
   #calls: Iterator<unknown> | undefined
-  readonly #running = new Set<Address>()
+  readonly #running = new Set<Task>()
   #hasAnchorEnded = false
   /** Set once the members are asked to end: the group's error, unless one of them fails for another reason. */
   #endRequest: Error | undefined = undefined
@@ -97,7 +97,7 @@ class GoroutineGroup implements WaitNode {
   start(): Promise<unknown[]> {
     const core = threadOf(this.#by)
     const ended = core.noted(this.#outcome.promise, 'the end of its goAll')
-    this.#promise = watchForCycle(this.#by.cell, 'goAll', ended, () => this.#running)
+    this.#promise = watchForCycle(this.#by.cell, 'goAll', ended, () => this.#members())
     core.channels.waitsOf(this.#by.cell).add(this)
     this.#signal?.addEventListener('abort', this.#onAbort)
     this.#fill()
@@ -123,7 +123,7 @@ class GoroutineGroup implements WaitNode {
     // A member that leaves a job unfinished reports that itself. Only those that never start would go unnoticed.
     if (this.#calls === undefined) harmlessEnds.add(error)
     this.#startNoMore()
-    for (const member of this.#running) void threadOf(this.#by).calls.adoptGoroutine(member, 'replace', [])
+    for (const member of this.#members()) void threadOf(this.#by).calls.adoptGoroutine(member, 'replace', [])
   }
 
   /** Starts goroutines up to the limit. After the last one has ended, stops the anchor, and so what they left running. */
@@ -140,18 +140,20 @@ class GoroutineGroup implements WaitNode {
     if (this.#calls === undefined && this.#running.size === 0) requestStop(this.#anchor, false)
   }
 
+  #members(): Address[] {
+    return Array.from(this.#running, task => Task.addressOf(task))
+  }
   #launch(call: unknown): void {
     if (!(call instanceof GoroutineCall)) throw new InvalidCall(`goAll: ${notAGoroutine(call)}`)
     const placement = this.#placements.reduce((least, other) => (other.running < least.running ? other : least))
     const { task } = go(this.#by, call, [{ on: placement.on }], this.#anchor.address)
     const index = this.#results.push(undefined) - 1
     placement.running++
-    const member = Task.addressOf(task)
-    this.#running.add(member)
-    this.#anchor.extra!.run!.passRequestTo(member)
+    this.#running.add(task)
+    if (!Task.isDeferred(task)) this.#anchor.extra!.run!.passRequestTo(Task.addressOf(task))
     const onEnded = (): void => {
       placement.running--
-      this.#running.delete(member)
+      this.#running.delete(task)
       this.#fill()
       this.#settle()
     }
@@ -186,6 +188,8 @@ class GoroutineGroup implements WaitNode {
     if (this.#failure !== undefined) return
     this.#failure = { error }
     this.#startNoMore()
+    // A member whose start is deferred must be a child before the anchor stops.
+    threadOf(this.#by).spawning.goroutines.spare.placeAll()
     requestStop(this.#anchor, false)
   }
   #startNoMore(): void {

@@ -4,6 +4,7 @@
 // just been started, and those of the same definition, which tend to get work at the same time.
 //
 // Invariant: idle actors are no load, and other goroutines that wait only break ties.
+import { SpareThread } from './spare-thread.ts'
 import type { ContextThread } from './thread.ts'
 
 /** For this long, a new goroutine counts as at work, although its thread may not show that yet. */
@@ -18,6 +19,15 @@ class Placed {
   /** The latest starts, oldest first. */
   readonly starting = new Set<{ readonly at: number }>()
 
+  /** The goroutines that a new one of this definition would compete with, even if they do no work now. */
+  rivalsOf(protocol: number, now: number): number {
+    const { starting, countByProtocol } = this
+    for (const start of starting) {
+      if (now - start.at < STARTING_MS) break
+      starting.delete(start)
+    }
+    return Math.max(starting.size, TWIN_WEIGHT * (countByProtocol.get(protocol) ?? 0))
+  }
   add(protocol: number, change: number): void {
     this.count += change
     this.countByProtocol.set(protocol, (this.countByProtocol.get(protocol) ?? 0) + change)
@@ -25,11 +35,13 @@ class Placed {
 }
 
 export class GoroutineSpread {
+  readonly spare: SpareThread
   readonly #core: ContextThread
   readonly #placed: (Placed | undefined)[] = []
 
   constructor(core: ContextThread) {
     this.#core = core
+    this.spare = new SpareThread(core, this)
   }
 
   /** Returns the least loaded thread for a goroutine of this definition. Among equals, that is `preferred`. */
@@ -37,17 +49,24 @@ export class GoroutineSpread {
     const { platform } = this.#core
     const now = platform.now()
     return platform.chooseThread(undefined, thread => {
-      const { count, countByProtocol, starting } = (this.#placed[thread] ??= new Placed())
-      for (const start of starting) {
-        if (now - start.at < STARTING_MS) break
-        starting.delete(start)
-      }
-      const rivals = Math.max(starting.size, TWIN_WEIGHT * (countByProtocol.get(protocol) ?? 0))
+      const placed = (this.#placed[thread] ??= new Placed())
+      const rivals = placed.rivalsOf(protocol, now)
       // A thread may be busy for only a moment, so that weighs less than a rival.
       const work = platform.threadStatus?.(thread) === 'busy' ? 0.5 : 0
-      const tieBreak = count + (thread === preferred ? 0 : 0.5)
+      const tieBreak = placed.count + (thread === preferred ? 0 : 0.5)
       return rivals + work + (0.5 * tieBreak) / (tieBreak + 1)
     })
+  }
+
+  /** True if the thread has goroutines that a new one of this definition may have to share it with. */
+  isContended(thread: number, protocol: number): boolean {
+    const { platform } = this.#core
+    const placed = this.#placed[thread]
+    if (placed === undefined || placed.count === 0) return false
+    return placed.rivalsOf(protocol, platform.now()) > 0 || platform.threadStatus?.(thread) === 'busy'
+  }
+  isRunning(protocol: number): boolean {
+    return this.#placed.some(placed => (placed?.countByProtocol.get(protocol) ?? 0) > 0)
   }
 
   /** Counts a goroutine on its thread until it has ended. */
@@ -57,6 +76,7 @@ export class GoroutineSpread {
     const remove = (): void => {
       placed.add(protocol, -1)
       placed.starting.delete(start)
+      if (placed.count === 0) this.spare.onThreadEmpty()
     }
     placed.add(protocol, 1)
     placed.starting.add(start)

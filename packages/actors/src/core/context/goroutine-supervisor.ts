@@ -309,7 +309,8 @@ export class GoroutineSupervisor {
         closeMailbox(data.mailbox!)
         data.mailbox = newMailbox(cell)
       }
-      const { address, streams, inputs } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
+      const { started, streams, inputs } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
+      const { address } = started
       entry.streams = streams
       entry.producedInputs = inputs
       const runner = core.directory.at(address)!.extra!.run as GoroutineRunner

@@ -47,6 +47,7 @@ import type { Chan } from '../channels/channel.ts'
 import { collectStreams } from '../channels/ends.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
 import { followReader } from './producer.ts'
+import { DeferredStart, type Started } from './spare-thread.ts'
 import { reasonOf } from './task.ts'
 
 export interface SpawnOptions {
@@ -82,11 +83,7 @@ interface SpawnRequest {
   readonly owner?: Address | undefined
 }
 
-interface Started {
-  readonly address: Address
-  readonly outcome: Promise<unknown>
-}
-export type StartedGoroutine = Started & { readonly streams: Chan[]; readonly inputs: Chan[] }
+export type StartedGoroutine = { readonly started: Started; readonly streams: Chan[]; readonly inputs: Chan[] }
 
 /**
  * The arguments of a spawn on another thread. Values that may contain instances of user classes are sent as encoded
@@ -210,21 +207,29 @@ export class Spawning {
     const isForOtherNode = parent === undefined && by !== undefined && by.address.birth >= FIRST_REMOTE_THREAD
     const owner = (anchor ?? run?.supervised) === undefined && !isForOtherNode ? run?.owner : by && ownerOf(by)
     const request: SpawnRequest = { call: 'go', behavior, init, options, by, parent, owner }
-    const [{ address, outcome }, streams, inputs] = collectStreams(() => this.#spawn(request))
+    const [started, streams, inputs] = collectStreams(() => this.#spawn(request))
     if (inputs.length > 0) {
-      if (!threadSupports(this.#core, address.home, 'drainedProducers'))
+      if (!(started instanceof DeferredStart || threadSupports(this.#core, started.address.home, 'drainedProducers')))
         for (const chan of inputs) chan.stream!.handOn()
-      followReader(inputs, init, outcome, anchor !== undefined)
+      followReader(inputs, init, started.outcome, anchor !== undefined)
     }
     for (const chan of streams) {
+      const { address, outcome } = started
       const runner = this.#core.directory.at(address)?.extra!.run as GoroutineRunner | undefined
       const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(this.#core, address, error))
       chan.hasRemoteProducer ||= runner === undefined
       void followProducer(chan, address, ended)
     }
+    if (started instanceof DeferredStart && !started.isPlaced)
+      started.onPlaced = placed => this.#register(placed, request)
+    else this.#register(started, request)
+    return { started, streams, inputs }
+  }
+  /** Counts a goroutine on its thread, and makes it a child of its parent. */
+  #register({ address, outcome }: Started, { by, parent, options }: SpawnRequest): void {
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
-    if (parent === undefined) return { address, outcome, streams, inputs }
+    if (parent === undefined) return
     const { directory, calls } = this.#core
     const child = directory.at(address)
     const parentCell = directory.at(parent)
@@ -242,7 +247,6 @@ export class Spawning {
       calls.childStarted(parent, address)
       outcome.then(forget, forget)
     }
-    return { address, outcome, streams, inputs }
   }
 
   restoreSupervisor(cell: Cell, wire: unknown): void {
@@ -280,7 +284,22 @@ export class Spawning {
 
   #spawn(request: SpawnRequest): Started {
     const loaded = this.#check(request.call, request.behavior, request.options)
+    const { call, by, options } = request
+    const isFree = call === 'go' && by === undefined && options.on === undefined
+    if (isFree && this.goroutines.spare.shouldDefer(loaded.protocol.number)) return this.#defer(loaded, request)
     return this.#spawnOn(this.#homeOf(request, loaded), loaded, request)
+  }
+  /** Does all that can fail now, and leaves the choice of a thread for later. */
+  #defer(loaded: LoadedBehavior, request: SpawnRequest): Started {
+    const { platform, channels } = this.#core
+    this.checkDefined(request.behavior)
+    const sealedInit = this.#seal(request.init, request.behavior, platform.thread)
+    channels.entries.begin()
+    const send = (): Started => {
+      const home = this.#homeOf(request, loaded)
+      return this.#send(home === platform.thread ? platform.current(1) : home, loaded, request, sealedInit, true)
+    }
+    return this.goroutines.spare.defer(new DeferredStart(loaded.protocol.number, send))
   }
 
   /** Chooses the new actor's thread: the requested one, the spawner's, or the least loaded. */
@@ -308,18 +327,27 @@ export class Spawning {
   }
 
   #spawnOn(home: number, loaded: LoadedBehavior, request: SpawnRequest): Started {
-    const core = this.#core
     const { call, behavior, init, options, by, parent, owner } = request
-    const here = core.platform.thread
+    const here = this.#core.platform.thread
     if (home !== here || call === 'go') flush(by)
     if (home === here) {
       const cell = this.#spawnHere(loaded, init, parent, options, by)
       return { address: cell.address, outcome: outcomeOf(call, cell, by, owner) }
     }
-    const { protocol } = loaded
     this.checkDefined(behavior)
     // This throws NotSendable before a serial is allocated.
     const sealedInit = init === undefined ? undefined : this.#seal(init, behavior, home)
+    return this.#send(home, loaded, request, sealedInit, false)
+  }
+  #send(
+    home: number,
+    { protocol }: LoadedBehavior,
+    request: SpawnRequest,
+    sealedInit: unknown,
+    mustDeliver: boolean,
+  ): Started {
+    const core = this.#core
+    const { call, behavior, options, by, parent, owner } = request
     const address = core.directory.next(protocol, home)
     const parentRef = parent && new ActorRef(parent, undefined)
     const from = behavior[source]
@@ -335,7 +363,7 @@ export class Spawning {
       args[8] = true
     try {
       core.nodes.spawnedOn(home)
-      const outcome = core.calls.begin(home, call, args, true, by?.address)
+      const outcome = core.calls.begin(home, call, args, true, by?.address, mustDeliver)
       if (sealedInit instanceof Uint8Array) free(sealedInit)
       if (typeof found === 'object' && 'sourceNumber' in found) this.#sourceNumbers.confirm(from, home, outcome)
       return { address, outcome }

@@ -32,6 +32,7 @@ import { type GoroutineCall, parseGoArguments } from './goroutine.ts'
 import { adopt } from './goroutine-adoption.ts'
 import { threadOf as threadAt } from '../peers/thread-ids.ts'
 import { flush } from '../actors/gate.ts'
+import { DeferredStart, type Started } from './spare-thread.ts'
 import { watchForCycle } from './task-cycle.ts'
 import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 import { awaited } from '../keep-alive.ts'
@@ -40,7 +41,8 @@ import { awaited } from '../keep-alive.ts'
 export class Task {
   readonly #mailbox: Channel['sender']
   readonly #core: ContextThread
-  #address: Address
+  /** Reading its address ends the deferral of a start (spare-thread.ts). */
+  #start: Pick<Started, 'address'>
   readonly #by: Cell | undefined
   readonly #ended: Promise<unknown>
   #outcome: Outcome | undefined = undefined
@@ -51,14 +53,20 @@ export class Task {
   #isAdopting = false
   #onMailboxTaken: (() => void) | undefined = undefined
 
-  constructor(core: ContextThread, address: Address, by: Cell | undefined, ended: Promise<unknown>, mailbox: Channel) {
+  constructor(
+    core: ContextThread,
+    start: Pick<Started, 'address'>,
+    by: Cell | undefined,
+    ended: Promise<unknown>,
+    mailbox: Channel,
+  ) {
     this.#core = core
     this.#by = by
-    this.#address = address
+    this.#start = start
     this.#mailbox = mailbox.sender
     ended.catch((error: unknown) => this.#done === undefined && reportUnobserved(core, this.id, error))
     this.#ended = ended.catch((error: unknown) => {
-      throw reasonOf(core, this.#address, error)
+      throw reasonOf(core, this.#start.address, error)
     })
     void this.#ended
       .then(
@@ -71,7 +79,7 @@ export class Task {
   static partsOf(task: Task) {
     return {
       core: task.#core,
-      address: task.#address,
+      address: task.#start.address,
       mailbox: task.#mailbox,
       ended: task.#ended,
       outcome: task.#outcome,
@@ -84,14 +92,17 @@ export class Task {
     return (task.#done ??= task.#ended)
   }
   static addressOf(task: Task): Address {
-    return task.#address
+    return task.#start.address
+  }
+  static isDeferred(task: Task): boolean {
+    return task.#start instanceof DeferredStart && !task.#start.isPlaced
   }
   static isStopped(task: Task): boolean {
     return task.#isStopped
   }
 
   get id(): ActorId {
-    return this.#address.id
+    return this.#start.address.id
   }
   get mailbox(): Channel['sender'] {
     this.#onMailboxTaken?.()
@@ -102,18 +113,18 @@ export class Task {
     flush(this.#by)
     if (this.#done === undefined) {
       const ended = this.#by === undefined ? awaited(this.#core, this.#ended, true) : this.#endedAfterMessages(this.#by)
-      const done = this.#core.noted(ended, `the end of ${this.id}`)
+      const done = this.#core.noted(ended, `the end of ${Task.isDeferred(this) ? 'a goroutine' : this.id}`)
       this.#done = this.#by?.extra?.run?.trackDone(this, done) ?? done
       this.#done.catch(() => {}) // The caller may attach its handler later.
     }
-    return (this.#done = watchForCycle(this.#by, 'task.done', this.#done, () => [this.#address]))
+    return (this.#done = watchForCycle(this.#by, 'task.done', this.#done, () => [this.#start.address]))
   }
   /** Settles like the goroutine, but only after its earlier messages have reached the actor `by`. */
   async #endedAfterMessages(by: Cell): Promise<unknown> {
     try {
       return await this.#ended
     } finally {
-      await this.#core.calls.afterMessagesFrom(this.#address.home, by)
+      await this.#core.calls.afterMessagesFrom(this.#start.address.home, by)
     }
   }
   get isObserved(): boolean {
@@ -123,8 +134,8 @@ export class Task {
   stop(): Promise<void> {
     this.#isStopped = true
     this.#core.turnTracker?.running?.stops(this.id)
-    const stopped = this.#core.stop(this.#address, false, this.#by)
-    return watchForCycle(this.#by, 'task.stop()', stopped, () => [this.#address])
+    const stopped = this.#core.stop(this.#start.address, false, this.#by)
+    return watchForCycle(this.#by, 'task.stop()', stopped, () => [this.#start.address])
   }
 
   /** Starts a goroutine for an actor's `started` hook, unless that has begun an equal one before a move. */
@@ -137,26 +148,26 @@ export class Task {
     const copies = keptArguments(core, { goroutine, args }, cell)
     let origin = originOfCall(cell, goroutine.name, copies)
     const spawn = (): { address: Address; outcome: Promise<unknown> } => {
-      const spawned = core.spawning.goroutine(cell, goroutine, [...copies, mailbox], options)
+      const spawned = core.spawning.goroutine(cell, goroutine, [...copies, mailbox], options).started
       noteStartedGoroutine(cell, spawned.address, origin, spawned.outcome)
       return spawned
     }
     const earlier = takeEarlierGoroutine(cell, origin)
     const [outcome, mailboxTaken] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()]
     const spawned = earlier === undefined ? spawn() : undefined
-    const task = new Task(core, (spawned ?? earlier!).address, cell, spawned?.outcome ?? outcome.promise, mailbox)
+    const task = new Task(core, spawned ?? earlier!, cell, spawned?.outcome ?? outcome.promise, mailbox)
     task.#onMailboxTaken = () => {
       origin = 'started'
-      noteMailboxInUse(cell, task.#address)
+      noteMailboxInUse(cell, task.#start.address)
       mailboxTaken.resolve()
     }
-    cell.extra!.transactions?.ownTurn()?.started(task.#address, task)
+    cell.extra!.transactions?.ownTurn()?.started(task.#start.address, task)
     if (earlier === undefined) return { task, ended: task.#ended }
     task.#isAdopting = true
     const isInPlace = options.on === undefined || threadAt(core, options.on, 'go') === earlier.address.home
     const begin = (): Promise<unknown> => {
       const { address, outcome } = spawn()
-      task.#address = address
+      task.#start = { address }
       task.#isAdopting = false
       return outcome
     }
@@ -229,10 +240,11 @@ export function go(
   core.checkEarlyReply?.(cell, 'go', args)
   if (anchor === undefined && cell?.turn?.method.name === 'started') return Task.ofStartedHook(cell, call)
   const mailbox = newMailbox(by)
-  const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
-  const task = new Task(core, address, cell, outcome, mailbox)
-  cell?.extra?.transactions?.ownTurn()?.started(address, task)
-  if (cell !== undefined && anchor === undefined) noteIndirectGoroutine(cell, address, args, outcome)
+  const { started } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
+  const { outcome } = started
+  const task = new Task(core, started, cell, outcome, mailbox)
+  cell?.extra?.transactions?.ownTurn()?.started(started.address, task)
+  if (cell !== undefined && anchor === undefined) noteIndirectGoroutine(cell, started.address, args, outcome)
   return { task, ended: outcome }
 }
 
@@ -242,5 +254,7 @@ export function newMailbox(by: ScopeOwner): Channel {
   if (core.phase.isStoppingAll) throw new SystemClosed('go: the system is closed')
   // The system's limit may be Infinity or fractional, but a channel needs an integer.
   const capacity = Math.min(Math.ceil((core.limits.paced ?? core.limits).capacity), Number.MAX_SAFE_INTEGER)
-  return new Channel(core.channels.make({ capacity }), by.cell)
+  const chan = core.channels.make({ capacity })
+  chan.isMailbox = true
+  return new Channel(chan, by.cell)
 }

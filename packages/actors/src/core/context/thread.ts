@@ -54,7 +54,14 @@ export interface ContextThread extends FailoverThread {
      * Spawns an actor or goroutine on a thread. Settles when the actor has started, or the goroutine has ended. Throws
      * synchronously if the call cannot be sent.
      */
-    begin(thread: number, call: 'spawn' | 'go', args: SpawnCall, ordered: true, by?: Address): Promise<unknown>
+    begin(
+      thread: number,
+      call: 'spawn' | 'go',
+      args: SpawnCall,
+      ordered: true,
+      by?: Address,
+      mustDeliver?: boolean,
+    ): Promise<unknown>
     /**
      * Resolves once the messages that `thread` sent earlier have reached the actor, so that news of a stop or of a
      * goroutine's end cannot overtake them.

@@ -44,9 +44,17 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
    * Sends an internal RPC like `ask`, but throws synchronously if it cannot be sent. Refs in the result belong to the
    * actor `by`.
    */
-  begin(thread: number, operation: Name, args: unknown, ordered: boolean, by?: Address): Promise<unknown> {
+  begin(
+    thread: number,
+    operation: Name,
+    args: unknown,
+    ordered: boolean,
+    by?: Address,
+    mustDeliver = false,
+  ): Promise<unknown> {
     const { core } = this
-    const send = (number: number): boolean => core.outbound.call(thread, this.#number(operation), number, args, ordered)
+    const send = (number: number): boolean =>
+      core.outbound.call(thread, this.#number(operation), number, args, ordered, mustDeliver)
     return this.#begin(core.systemOf(thread), operation, ordered, by, send)
   }
   /**

@@ -345,11 +345,12 @@ export class Core extends Messaging implements BalanceThread {
     this.emit('log', { ...identify(cell.address), level, text, data: this.failures.portable(data) })
   }
 
-  /** Returns the ids of this node's other threads that have not ended. */
+  /** Returns the ids of this node's other threads that have not ended, except a spare thread that is dormant. */
   others(): number[] {
     const others: number[] = []
+    const dormant = this.platform.spareThread?.isDormant === true ? this.platform.threads - 1 : -1
     for (let thread = 0; thread < this.platform.threadIdCount; thread++) {
-      if (thread !== this.platform.thread && !this.peers.hasLost(thread)) others.push(thread)
+      if (thread !== this.platform.thread && thread !== dormant && !this.peers.hasLost(thread)) others.push(thread)
     }
     return others
   }

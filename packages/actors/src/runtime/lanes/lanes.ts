@@ -115,6 +115,10 @@ export class Lanes {
   gone(thread: number): boolean {
     return this.memory.threadTable.gone(thread)
   }
+  /** True if a thread has exited, and all others have reclaimed their frames for it. */
+  isVacated(thread: number): boolean {
+    return this.gone(thread) && !this.#occupiesSlot(thread)
+  }
   /** True if frames for thread `to` wait for room in the shared-memory queue to it. */
   stalledTo(to: number): boolean {
     return this.#writers[to]?.stalled === true

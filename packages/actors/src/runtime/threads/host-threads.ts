@@ -110,11 +110,16 @@ export class HostThreads implements LogicalThreads {
     if (demanded.length === 0) return
     const ahead = this.#closing ? 0 : (GROWTH_FACTOR - 1) * (pool.count - this.#dormant.size) - demanded.length
     this.#startDormant(demanded)
-    if (ahead > 0) this.#startDormant([...this.#dormant].slice(0, ahead))
+    if (ahead > 0) this.#startDormant(this.#dormantForActors.slice(0, ahead))
+  }
+  get #dormantForActors(): number[] {
+    const { pool, task } = this.#deps
+    return [...this.#dormant].filter(thread => thread !== pool.count || task.parts.hasSpareThread !== true)
   }
   #startDormant(threads: readonly number[] = [...this.#dormant]): void {
     for (const thread of threads) {
       this.#dormant.delete(thread)
+      this.#deps.memory.threadTable.demand(thread) // shows the other threads that it is no longer dormant
       this.#startIncarnation(this.#logicalThreads[thread - 1]!, thread)
     }
     this.watch()
@@ -304,7 +309,7 @@ export class HostThreads implements LogicalThreads {
     this.#reports.reset(slot)
     for (const lost of logicalThread.unreplaced) threadTable.setReplacement(lost, thread)
     this.#startIncarnation(logicalThread, thread)
-    this.#startDormant() // The replacement waits for a report from each thread.
+    this.#startDormant(this.#dormantForActors) // The replacement waits for a report from each thread.
   }
   #findSlot(): number | undefined {
     return this.#deps.memory.findSlot(old => this.#pool.exited(this.#workerOf(old)) && !this.#hasVault(old))

@@ -11,6 +11,7 @@ import type { ChannelEntry } from '../remote/entries.ts'
 import { flush, targetsOf, transfer, waitForEntries } from './handover.ts'
 import { hasFeature } from './lookup.ts'
 import { Proxy } from '../remote/proxy.ts'
+import { IS_DRAINED } from '../remote/readiness.ts'
 import { pack, ship } from './relocation.ts'
 import { holdingsOf, lostSidesOf } from './sides.ts'
 import type { ChannelThread } from '../thread.ts'
@@ -96,7 +97,7 @@ function remoteUsersOf({ chan }: ChannelEntry): number[] {
 }
 function isNeeded(entry: ChannelEntry): boolean {
   const home = entry.chan?.home
-  if (home === undefined || (home.state === 'closed' && home.buffer.count === 0)) return false
+  if (home === undefined || (home.readiness & IS_DRAINED) !== 0) return false
   return entry.pins > 0 || remoteUsersOf(entry).length > 0
 }
 

@@ -28,6 +28,9 @@ const MAX_DOUBLINGS = 10
 const MIN_STAY_MS = 1
 const MAX_STAY_DOUBLINGS = 6
 
+/** A channel with more buffered values changes threads only if it must, since serializing them blocks its thread. */
+export const MAX_VALUES_TO_MOVE = 4_096
+
 export class HomePlacement {
   readonly moves: number
   readonly #since: number

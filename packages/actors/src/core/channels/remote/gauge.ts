@@ -1,17 +1,19 @@
-// A gauge shows the threads of one process how full a channel is, so that `trySend` needs no answer from the home. It is
-// four words in a hash table in shared memory, where a thread finds it by the channel's key:
+// A gauge is a channel's entry in a hash table in shared memory, where the threads of a process find it by its key. It lists
+// the channel's ring. While the buffer is at the home instead, it counts the slots, so that `trySend` is exact there too.
 //
 //   0, 1  the key
-//   2     the number of slots that were ever taken, and two flags. Any thread changes this word atomically
+//   2     the number of slots that were ever taken, and three flags. Any thread changes this word atomically
 //   3     the slots in use at the home, less the taken slots that it knows of. Only the home writes this word
+//   4, 5  the address of the ring's seats, and the thread that owns the ring. They are valid while IS_LENT is set
 //
 // Invariants:
-// - Words 2 and 3 add up to the slots in use, including those whose values are on their way to the home.
+// - Words 2 and 3, and the values of a listed ring, add up to the slots in use, including those whose values are on their
+//   way to the home. A thread seals that ring before it takes a slot.
 // - Once a thread has polled, all threads take slots by word 2. Until then, the home only stores word 3.
 // - A gauge exists from the moment that the first end leaves the home until no other local thread has one.
 import { birthOf, type ChannelKey, serialHigh, serialOf } from '../../frames/channel-frame.ts'
 
-const GAUGE_WORDS = 4
+const GAUGE_WORDS = 6
 const BUCKET_WORDS = 16 * GAUGE_WORDS
 /** The size of a process's table, in words. It has 262,144 gauges, and a channel that finds none free does without. */
 export const GAUGE_TABLE_WORDS: number = 2 ** 14 * BUCKET_WORDS
@@ -19,9 +21,12 @@ export const GAUGE_TABLE_WORDS: number = 2 ** 14 * BUCKET_WORDS
 const SERIAL = 1
 const TAKEN = 2
 const BASE = 3
+const RING = 4
+const RING_OWNER = 5
 const IS_CLOSED = 1
 const IS_POLLED = 2
-const COUNT_SHIFT = 2
+const IS_LENT = 4
+const COUNT_SHIFT = 3
 /** The first word of a gauge that a thread is about to fill in. */
 const RESERVED = -1
 
@@ -30,8 +35,15 @@ function bucketOf(table: Int32Array, key: ChannelKey): number {
   const hash = Math.imul(serialOf(key) ^ Math.imul(birthOf(key), 0x85eb_ca6b), 0x9e37_79b1) >>> 12
   return (hash % (table.length / BUCKET_WORDS)) * BUCKET_WORDS
 }
-/** Reduces a sum of counts to a small signed number, since counts wrap at 30 bits. */
+const hasKey = (table: Int32Array, at: number, key: ChannelKey): boolean =>
+  Atomics.load(table, at) === tagOf(key) && Atomics.load(table, at + SERIAL) === (serialOf(key) | 0)
+/** Reduces a sum of counts to a small signed number, since counts wrap at 29 bits. */
 export const wrapped = (count: number): number => (count << COUNT_SHIFT) >> COUNT_SHIFT
+
+export interface RingSealer {
+  /** Returns the number of values in the ring, or Infinity if it is closed. */
+  sealRing(): number
+}
 
 export class Gauge {
   readonly #words: Int32Array
@@ -44,10 +56,10 @@ export class Gauge {
   static open(table: Int32Array | undefined, key: ChannelKey, used: number): Gauge | undefined {
     if (table === undefined) return undefined
     for (let at = bucketOf(table, key), end = at + BUCKET_WORDS; at < end; at += GAUGE_WORDS) {
-      if (table[at] !== 0 || Atomics.compareExchange(table, at, 0, RESERVED) !== 0) continue
-      table[at + SERIAL] = serialOf(key)
-      table[at + TAKEN] = 0
-      table[at + BASE] = used
+      if (Atomics.compareExchange(table, at, 0, RESERVED) !== 0) continue
+      Atomics.store(table, at + SERIAL, serialOf(key))
+      Atomics.store(table, at + TAKEN, 0)
+      Atomics.store(table, at + BASE, used)
       Atomics.store(table, at, tagOf(key))
       return new Gauge(table, at)
     }
@@ -56,8 +68,7 @@ export class Gauge {
   static find(table: Int32Array | undefined, key: ChannelKey): Gauge | undefined {
     if (table === undefined) return undefined
     for (let at = bucketOf(table, key), end = at + BUCKET_WORDS; at < end; at += GAUGE_WORDS)
-      if (Atomics.load(table, at) === tagOf(key) && table[at + SERIAL] === (serialOf(key) | 0))
-        return new Gauge(table, at)
+      if (hasKey(table, at, key)) return new Gauge(table, at)
     return undefined
   }
   release(): void {
@@ -84,19 +95,49 @@ export class Gauge {
     this.#words[this.#at + BASE] = base
   }
 
-  /** Takes `count` slots unless more than `limit` would then be in use. The home passes the `base` that it will store. */
-  take(count: number, limit: number, base?: number): boolean {
+  /**
+   * Takes `count` slots unless more than `limit` would then be in use. The home passes the `base` that it will store. Any
+   * other thread passes an object that can seal the listed ring.
+   */
+  take(count: number, limit: number, base: number | RingSealer): boolean {
     const words = this.#words
     const at = this.#at
     for (;;) {
       const word = Atomics.load(words, at + TAKEN)
-      const used = wrapped((base ?? Atomics.load(words, at + BASE)) + (word >> COUNT_SHIFT))
-      if ((word & IS_CLOSED) !== 0 || used + count > limit) return false
-      if (Atomics.compareExchange(words, at + TAKEN, word, word + (count << COUNT_SHIFT)) === word) return true
+      const inRing = (word & IS_LENT) === 0 ? 0 : (base as RingSealer).sealRing()
+      const used = wrapped((typeof base === 'number' ? base : Atomics.load(words, at + BASE)) + (word >> COUNT_SHIFT))
+      const isRefused = (word & IS_CLOSED) !== 0 || inRing + used + count > limit
+      const next = isRefused ? word : word + (count << COUNT_SHIFT)
+      if (Atomics.compareExchange(words, at + TAKEN, word, next) === word) return !isRefused
     }
   }
   /** Gives back a slot whose value could not be sent. */
   giveBack(): void {
     Atomics.sub(this.#words, this.#at + TAKEN, 1 << COUNT_SHIFT)
+  }
+
+  /** Lists a ring, unless more than `taken` slots have been taken. It takes one more, so that each `take` under way fails. */
+  lend(address: number, owner: number, taken: number): boolean {
+    const words = this.#words
+    const at = this.#at
+    Atomics.store(words, at + RING, address)
+    Atomics.store(words, at + RING_OWNER, owner)
+    const word = Atomics.load(words, at + TAKEN)
+    if (word >> COUNT_SHIFT !== taken) return false
+    return Atomics.compareExchange(words, at + TAKEN, word, word + (1 << COUNT_SHIFT) + IS_LENT) === word
+  }
+  /** Unlists the ring, and takes a slot for each of its values in the same step. */
+  takeBack(count: number): void {
+    Atomics.add(this.#words, this.#at + TAKEN, (count << COUNT_SHIFT) - IS_LENT)
+  }
+  get isLent(): boolean {
+    return (Atomics.load(this.#words, this.#at + TAKEN) & IS_LENT) !== 0
+  }
+  /** Returns the address of the ring's seats, or 0. The gauge may belong to another channel by now. */
+  ringOf(key: ChannelKey): number {
+    return this.isLent && hasKey(this.#words, this.#at, key) ? Atomics.load(this.#words, this.#at + RING) : 0
+  }
+  get ringOwner(): number {
+    return Atomics.load(this.#words, this.#at + RING_OWNER)
   }
 }

@@ -13,7 +13,8 @@ import type { ChannelEntry } from './entries.ts'
 import { type HeldValue, packable } from '../value.ts'
 import { MovedBytes } from '../../values/transfer.ts'
 import { TimerNode } from '../../timers.ts'
-import type { ChannelOverflow } from '../channel.ts'
+import type { Chan, ChannelOverflow } from '../channel.ts'
+import type { Port } from '../ring/port.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { CAN_RECEIVE, CAN_SEND, RemoteReadiness } from './readiness.ts'
 import { hasFeature, takesChannels } from '../moves/lookup.ts'
@@ -48,6 +49,7 @@ export class Proxy extends TimerNode {
   #lastMoveRequestAt = -Infinity
   #isWatchingRoom = false
   #hasAbandoned = false
+  #hasSentClose = false
   /** The value of `sent` after the latest flush, and the start of each flush that has no answer yet. */
   #flushedTo = 0
   readonly #flushes: { readonly at: number }[] = []
@@ -97,6 +99,16 @@ export class Proxy extends TimerNode {
     this.slots.credit = 0
     this.#isBroken = true
     wakeFlushes(this.entry)
+  }
+
+  /** Returns a port if the home has opened a ring that this thread can use. */
+  joinRing(chan: Chan): Port | undefined {
+    const gauge = this.slots.gauge ?? this.slots.findGauge()
+    if (gauge?.isLent !== true || this.#isBroken || this.entry.proxy !== this) return undefined
+    // What this thread has sent to the home must take effect first.
+    if (this.#hasSentClose || chan.stream?.needsHome === true || this.awaitsLateValue()) return undefined
+    this.#hasAbandoned = false
+    return this.core.channels.ensureRings().join(chan, this.entry, gauge)
   }
 
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -154,7 +166,8 @@ export class Proxy extends TimerNode {
   }
   get canPrefetch(): boolean {
     if (this.#isBroken || this.readiness?.isDrained === true || this.core.channels.closed !== undefined) return false
-    return hasFeature(this.core, this.entry.homeThread, 'prefetch')
+    const { homeThread } = this.entry
+    return homeThread >= FIRST_REMOTE_THREAD && hasFeature(this.core, homeThread, 'prefetch')
   }
   /** Lets the home answer the receive that enters next with up to `count` values. */
   prefetch(count: number): void {
@@ -184,9 +197,15 @@ export class Proxy extends TimerNode {
   }
 
   close(mayBeClosed = false): void {
-    this.closed = true
+    this.closed = this.#hasSentClose = true
     const isLenient = mayBeClosed && takesChannels(this.core, this.entry.homeThread)
     this.#post(isLenient ? frame.CLOSE_IF_OPEN : frame.CLOSE, this.slots.takeCredit())
+  }
+
+  /** Handles CLOSED. */
+  onClosed(): void {
+    this.closed = true
+    this.#hasSentClose = false
   }
 
   /** Handles a poll that has not sent or received. If later ones cannot succeed either, it warns. */
@@ -199,7 +218,7 @@ export class Proxy extends TimerNode {
     if (readiness.isReportedReady(sends ? CAN_SEND : CAN_RECEIVE)) this.core.channels.warnOnce(this.key, BLIND_POLL)
   }
   /**
-   * Asks for the channel's buffer to move to this thread, because a poll such as `tryReceive` sees only a local buffer.
+   * Asks for the home to move to this thread, which is its only receiver or polls it. For a poll, a ring does as well.
    */
   requestHome(): void {
     const now = this.core.platform.now()

@@ -10,15 +10,21 @@
 import { PUT_BY_GAUGE, REVOKE, ROOM } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { Gauge, wrapped } from './gauge.ts'
+import { RingControl } from '../ring/control.ts'
 import type { Home } from '../home.ts'
 import type { ChannelPeer } from './peers.ts'
 
-/** A gauge counts up to 2^29, and a report has 31 bits. No buffer holds that many values. */
+/** The most room that a report gives. No buffer holds that many values. */
 export const MAX_ROOM: number = 2 ** 28
+/** Reduces a sum of the counts in reports to a small signed number, since those wrap at 30 bits. */
+export const wrappedTries = (count: number): number => (count << 2) >> 2
 
-/** Returns the Room for a home that gets peers. Only a buffer that makes senders wait needs one. */
-export function roomOf(home: Home, known?: number): Room | undefined {
-  return home.capacity > 0 && home.overflow === 'wait' ? new Room(home, known) : undefined
+/** Gives a home that gets peers its Room and its RingControl. Only a buffer that makes senders wait needs them. */
+export function equip(home: Home, known?: number): void {
+  if (home.capacity === 0 || home.overflow !== 'wait') return
+  home.room = new Room(home, known)
+  if (home.room.gauge !== undefined && home.core.platform.ringMemory !== undefined)
+    home.ringControl = new RingControl(home)
 }
 
 export class Room {
@@ -58,6 +64,20 @@ export class Room {
     return true
   }
 
+  /** Lists a ring that has all values of the buffer. Returns false if a value is on its way to the home. */
+  lend(address: number): boolean {
+    if (!this.gauge!.lend(address, this.#home.core.platform.thread, this.known)) return false
+    this.known = wrapped(this.known + 1)
+    return true
+  }
+  takeBack(count: number): void {
+    this.gauge!.takeBack(count)
+    this.known = wrapped(this.known + count)
+  }
+  get isSettled(): boolean {
+    return this.#inTransit === 0
+  }
+
   /** Call this whenever the buffer or the credit has changed. */
   publish(): void {
     const { buffer, granted } = this.#home
@@ -75,7 +95,7 @@ export class Room {
   }
   #report(peer: ChannelPeer, used = this.#used): void {
     const { core, chan, capacity, peers } = this.#home
-    const limit = wrapped(peer.tries + Math.min(MAX_ROOM, Math.max(0, capacity - used)))
+    const limit = wrappedTries(peer.tries + Math.min(MAX_ROOM, Math.max(0, capacity - used)))
     if (limit === peer.reportedLimit) return
     peer.reportedLimit = limit
     core.channels.sendToPeer(peer.thread, chan.key!, ROOM, limit, peers!.entry.epoch, peer.incarnation)
@@ -87,7 +107,7 @@ export class Room {
       if (this.#inTransit > 0) this.known = wrapped(this.known + 1)
       return
     }
-    peer.tries = wrapped(peer.tries + 1)
+    peer.tries = wrappedTries(peer.tries + 1)
     this.watch(peer)
   }
   get #inTransit(): number {

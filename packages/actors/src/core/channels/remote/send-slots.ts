@@ -1,16 +1,16 @@
 // The slots of a remote channel's buffer that this thread may fill without waiting for the home. There are three sources:
 //
 // - credit, which the home has reserved for this thread (peers.ts);
-// - the gauge, if the home is in this process and some thread uses `trySend` (gauge.ts);
+// - the gauge, if the home is in this process, has no ring, and some thread uses `trySend` (gauge.ts);
 // - the home's last report, which only a `trySend` without a gauge relies on (room.ts).
 //
 // Invariant: a `send` gets no slot while an earlier one waits at the home, and a try leaves a slot for each of those.
 import { PUT, PUT_BY_GAUGE, PUT_BY_REPORT } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import type { ChannelEntry } from './entries.ts'
-import { Gauge, wrapped } from './gauge.ts'
+import { Gauge } from './gauge.ts'
 import { takesChannels } from '../moves/lookup.ts'
-import { MAX_ROOM } from './room.ts'
+import { MAX_ROOM, wrappedTries } from './room.ts'
 import type { ChannelThread } from '../thread.ts'
 
 export class SendSlots {
@@ -33,23 +33,27 @@ export class SendSlots {
 
   /** Takes a slot, and returns the operation that fills it. Returns undefined if there is none. */
   tryReserve(isTry: boolean): number | undefined {
-    if (isTry) this.#findGauge()?.markPolled()
+    if (isTry) this.findGauge()?.markPolled()
     else if (this.waiting > 0) return undefined
     if (this.credit > 0 && this.waiting === 0) {
       this.credit--
       return PUT
     }
-    const gauge = this.#findGauge()
-    if (gauge?.isPolled === true) return gauge.take(1, this.#entry.capacity - this.waiting) ? PUT_BY_GAUGE : undefined
-    if (!isTry || !this.knowsRoom || wrapped(this.#limit - this.#tries) <= this.waiting) return undefined
-    this.#tries = wrapped(this.#tries + 1)
+    const gauge = this.findGauge()
+    if (gauge?.isPolled === true)
+      return gauge.take(1, this.#entry.capacity - this.waiting, this) ? PUT_BY_GAUGE : undefined
+    if (!isTry || !this.knowsRoom || wrappedTries(this.#limit - this.#tries) <= this.waiting) return undefined
+    this.#tries = wrappedTries(this.#tries + 1)
     return PUT_BY_REPORT
+  }
+  sealRing(): number {
+    return this.#core.channels.ensureRings().sealListed(this.#entry, this.gauge!)
   }
   /** Undoes a `tryReserve` whose value could not be sent. */
   giveBack(op: number): void {
     if (op === PUT) this.credit++
     else if (op === PUT_BY_GAUGE) this.gauge!.giveBack()
-    else this.#tries = wrapped(this.#tries - 1)
+    else this.#tries = wrappedTries(this.#tries - 1)
   }
   takeCredit(): number {
     const { credit } = this
@@ -70,7 +74,7 @@ export class SendSlots {
     const homes = held === undefined ? [homeThread] : this.#core.nodes.everywhere
     return homes.every(thread => takesChannels(this.#core, thread))
   }
-  #findGauge(): Gauge | undefined {
+  findGauge(): Gauge | undefined {
     const { capacity, homeThread, key } = this.#entry
     if (capacity > 0 && homeThread < FIRST_REMOTE_THREAD) this.gauge ??= Gauge.find(this.#core.platform.gauges, key)
     return this.gauge

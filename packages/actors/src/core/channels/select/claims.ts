@@ -165,13 +165,17 @@ export class Claims {
   }
 
   /**
-   * Locks a local select on behalf of a channel on another node, which cannot reach the select's state in shared memory
-   * (remote-waiter.ts). No other channel can complete the select until `release`.
+   * Locks a select while a ring is tried for it, or on behalf of a channel on another node, which cannot reach shared
+   * memory (remote-waiter.ts). No other channel can complete the select until `release`.
    */
   hold(at: number, waiting: number): ClaimOutcome {
     const observed = Atomics.compareExchange(this.#words, at, waiting, claimed(waiting, this.#thread))
     if (observed === waiting) return 'won'
     return isBusy(observed, waiting) ? 'busy' : 'gone'
+  }
+  /** Chooses a select that this thread holds. */
+  chooseHeld(at: number, waiting: number): void {
+    Atomics.compareExchange(this.#words, at, claimed(waiting, this.#thread), done(waiting, this.#thread))
   }
   release(at: number, waiting: number): void {
     Atomics.compareExchange(this.#words, at, claimed(waiting, this.#thread), waiting)

@@ -53,6 +53,10 @@ export class RingQueue<T> {
     return this.#slots[(this.#first + index) & (this.#slots.length - 1)]!
   }
 
+  replace(index: number, item: T): void {
+    this.#slots[(this.#first + index) & (this.#slots.length - 1)] = item
+  }
+
   #grow(): void {
     const grown = new Array<T | undefined>(this.#slots.length * 2 || MIN_SLOTS).fill(undefined)
     for (let index = 0; index < this.count; index++) grown[index] = this.at(index)

@@ -1,0 +1,133 @@
+// Allocates the shared memory of rings and their values. The arena consists of slabs, each of which belongs to one thread.
+//
+// Invariants:
+// - A thread takes a slab with one compare-and-swap, and divides it in its own heap. Only that thread frees its blocks.
+//   So there is no lock, and a thread that is terminated leaves nothing half done.
+// - An empty slab goes back to the arena. So do the slabs of a thread that is vacated: it has exited, and all other threads
+//   have stopped using its memory (`Rings.threadEnded`).
+// - A thread that follows an address without a seat in that ring announces the address first (a hazard pointer).
+import { FIRST_REMOTE_THREAD } from '../../platform.ts'
+
+/** Address space: only the pages that are touched take memory. A channel that finds no room stays at its home. */
+export const ARENA_BYTES: number = 256 * 2 ** 20
+const SLABS = 1024
+/** One cache line, so that threads that work on neighbouring blocks do not slow each other down. */
+const MIN_BLOCK_BYTES = 64
+
+// The arena starts with two tables of words: each slab's thread + 1, and each thread's hazard pointer.
+const OWNERS = 0
+const HAZARDS = SLABS
+const TABLE_BYTES = 4 * (HAZARDS + FIRST_REMOTE_THREAD)
+
+/** What the arena must know of the threads that share it. */
+export interface ArenaThreads {
+  readonly thread: number
+  readonly threadIdCount: number
+  isVacated(thread: number): boolean
+}
+
+/** A slab of this thread, divided into blocks of one size. A block that is larger than a slab gets a run of them. */
+class Slab {
+  readonly index: number
+  readonly blockBytes: number
+  readonly freeBlocks: number[] = []
+  usedBlocks = 0
+  constructor(index: number, blockBytes: number) {
+    this.index = index
+    this.blockBytes = blockBytes
+  }
+}
+
+export class Arena {
+  readonly words: Int32Array
+  readonly bytes: Uint8Array
+  readonly longWords: BigInt64Array
+  readonly threads: ArenaThreads
+  readonly #slabBytes: number
+  readonly #slabShift: number
+  readonly #slabs = new Array<Slab | undefined>(SLABS).fill(undefined)
+  /** This thread's slabs that have a free block, by the binary logarithm of their block size. */
+  readonly #withRoom: Slab[][] = Array.from({ length: 32 }, () => [])
+
+  /** The size of `memory` is a power of two. */
+  constructor(memory: ArrayBufferLike, threads: ArenaThreads) {
+    this.words = new Int32Array(memory)
+    this.bytes = new Uint8Array(memory)
+    this.longWords = new BigInt64Array(memory)
+    this.threads = threads
+    this.#slabBytes = memory.byteLength / SLABS
+    this.#slabShift = log2(this.#slabBytes)
+  }
+
+  /** Returns the address of at least `bytes` bytes with arbitrary content, or 0 if the arena is full. */
+  allocate(bytes: number): number {
+    const sizeClass = log2(Math.max(bytes, MIN_BLOCK_BYTES))
+    const withRoom = this.#withRoom[sizeClass]!
+    if (withRoom.length === 0 && !this.#addSlab(2 ** sizeClass, withRoom)) return 0
+    const slab = withRoom[withRoom.length - 1]!
+    // Without a free block, the used ones have no gaps between them.
+    const address = slab.freeBlocks.pop() ?? (slab.index << this.#slabShift) + slab.usedBlocks * slab.blockBytes
+    if (++slab.usedBlocks * slab.blockBytes >= this.#slabBytes) withRoom.pop()
+    return address
+  }
+  free(address: number): void {
+    const slab = this.#slabs[address >> this.#slabShift]!
+    const withRoom = this.#withRoom[log2(slab.blockBytes)]!
+    if (slab.usedBlocks-- * slab.blockBytes >= this.#slabBytes) withRoom.push(slab)
+    slab.freeBlocks.push(address)
+    // One empty slab stays, or a single value in transit would take and return a slab each time.
+    if (slab.usedBlocks > 0 || (withRoom.length === 1 && slab.blockBytes <= this.#slabBytes)) return
+    withRoom.splice(withRoom.lastIndexOf(slab), 1)
+    this.#slabs[slab.index] = undefined
+    this.#release(slab.index, Math.ceil(slab.blockBytes / this.#slabBytes))
+  }
+  /** True if this thread has allocated the block. */
+  isOwn(address: number): boolean {
+    return this.#slabs[address >> this.#slabShift] !== undefined
+  }
+  /** The bytes of the slabs that running threads hold. */
+  get takenBytes(): number {
+    let taken = 0
+    for (let index = 0; index < SLABS; index++) if (!this.#isFree(Atomics.load(this.words, OWNERS + index))) taken++
+    return taken * this.#slabBytes
+  }
+
+  /** Takes the lowest free slabs, so that the pages that have been touched are used again. */
+  #addSlab(blockBytes: number, withRoom: Slab[]): boolean {
+    const count = Math.ceil(blockBytes / this.#slabBytes)
+    let first = Math.ceil(TABLE_BYTES / this.#slabBytes)
+    for (let index = first; index - first < count; index++) {
+      if (index < SLABS && this.#tryTake(index)) continue
+      this.#release(first, index - first)
+      if (index === SLABS) return false
+      first = index + 1
+    }
+    withRoom.push((this.#slabs[first] = new Slab(first, blockBytes)))
+    return true
+  }
+  #tryTake(index: number): boolean {
+    const owner = Atomics.load(this.words, OWNERS + index)
+    if (!this.#isFree(owner)) return false
+    return Atomics.compareExchange(this.words, OWNERS + index, owner, this.threads.thread + 1) === owner
+  }
+  #isFree(owner: number): boolean {
+    return owner === 0 || this.threads.isVacated(owner - 1)
+  }
+  #release(first: number, count: number): void {
+    for (let index = first; index < first + count; index++) Atomics.store(this.words, OWNERS + index, 0)
+  }
+
+  /** Keeps the ring at `address` from being freed, if it is still listed after this call. 0 ends the protection. */
+  protect(address: number): void {
+    Atomics.store(this.words, HAZARDS + this.threads.thread, address)
+  }
+  isProtected(address: number): boolean {
+    const { words, threads } = this
+    for (let thread = threads.threadIdCount - 1; thread >= 0; thread--)
+      if (Atomics.load(words, HAZARDS + thread) === address && !threads.isVacated(thread)) return true
+    return false
+  }
+}
+
+/** Rounds up. */
+export const log2 = (count: number): number => 32 - Math.clz32(count - 1)

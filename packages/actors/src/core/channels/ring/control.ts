@@ -1,0 +1,269 @@
+// Moves a channel's buffer between its home and a ring in shared memory. The home does both, and a peer only leaves.
+//
+// A channel has a ring from the moment that its first end leaves its thread. Any thread seals the ring for what only the
+// home can do: serve another node, hold a large value, move, fail, or handle the end of a thread. The home then takes the
+// values back, and opens a new ring as soon as it can. It does not if its own thread is the channel's only user.
+//
+// Invariants:
+// - While a ring is open, the home has no values, waiters, credit or loans, and the gauge counts no slot.
+// - The waiters of a sealed ring queue at the home again. The home serves none until all have, or their threads are
+//   overdue, and then restores their order of arrival.
+import { REQUEUED, WAKE } from '../../frames/channel-frame.ts'
+import { FIRST_REMOTE_THREAD } from '../../platform.ts'
+import { Alarm } from '../../timers.ts'
+import type { Chan } from '../channel.ts'
+import type { Home } from '../home.ts'
+import { encoded } from '../packed-value.ts'
+import { Carrier, retain } from '../value.ts'
+import type { Wait, WaitQueue } from '../waiter.ts'
+import { Port } from './port.ts'
+import type { RingHold, Rings } from './rings.ts'
+import { OVERDUE_AFTER_MS, RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './seats.ts'
+
+/** A ring starts with at most this many cells, and one that is outgrown is followed by one with GROWTH times as many. */
+const FIRST_CELLS = 1024
+const GROWTH = 8
+/** A small capacity gets spare cells, for the values that `trySend` sends to waiting receivers. */
+const MIN_CELLS = 64
+/** A ring that has carried fewer values did not pay, so the delay before the next one doubles, up to MAX_DELAY_MS. */
+const MIN_USEFUL_VALUES = 256
+const MAX_DELAY_MS = 1_000
+/** A home that has received this many of its own values in a row gives up its ring. The number doubles each time. */
+const FIRST_LOCAL_VALUES = 256
+
+/** The value of REQUEUED: the ticket of each wait that has queued at the home again, and its number of arrival. */
+export type Requeued = [ticket: number, arrival: number][]
+
+export class RingControl {
+  /** True while the home waits for its credit, in order to open a ring. */
+  isOpening = false
+  readonly #home: Home
+  #isWanted = false
+  #delayMs = 0
+  #timer: Alarm | undefined = undefined
+  /** How many values must leave the buffer before the rest fit into a ring. */
+  #misfits = 0
+  #localValuesToSeal = FIRST_LOCAL_VALUES
+  /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
+  #awaited: { readonly threads: Set<number>; readonly cancelTimer: () => void } | undefined = undefined
+
+  constructor(home: Home) {
+    this.#home = home
+  }
+  get #rings(): Rings {
+    return this.#home.core.channels.ensureRings()
+  }
+
+  // ── opening ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Opens the first ring. The caller is in the middle of encoding an end, so values and waiters follow a moment later. */
+  start(): void {
+    const { buffer, senders, receivers } = this.#home
+    if (buffer.count === 0 && (senders.first ?? receivers.first) === undefined) this.tryOpen()
+    else void Promise.resolve().then(() => this.tryOpen())
+  }
+  /** Opens a ring soon, because another thread uses the channel. */
+  request(): void {
+    this.#isWanted = true
+    if ((this.#timer !== undefined && this.#timer.slot >= 0) || !this.#canOpen()) return
+    const { timers, platform } = this.#home.core
+    timers.set((this.#timer ??= new Alarm(() => this.tryOpen())), platform.now() + this.#delayMs)
+  }
+  /** Call this when something has ended that may have prevented a ring. */
+  retry(): void {
+    if (this.isOpening) this.tryOpen()
+    else if (this.#isWanted) this.request()
+  }
+  onValueTaken(): void {
+    if (this.#misfits > 0 && --this.#misfits === 0) this.retry()
+  }
+  /** Call this when the home moves away, or has no peers any more. */
+  stop(): void {
+    this.#home.chan.leaveRing()
+    this.#home.ringControl = undefined
+    this.#endWait()
+    if (this.#timer !== undefined) this.#home.core.timers.clear(this.#timer)
+  }
+
+  #canOpen(): boolean {
+    const home = this.#home
+    const { chan, peers, buffer, state } = home
+    if (home.ringControl !== this || chan.port !== undefined || this.#misfits > 0) return false
+    if (peers!.all.some(({ thread, early }) => thread >= FIRST_REMOTE_THREAD || Boolean(early?.size))) return false
+    if (state === 'closing' || (state === 'closed' && buffer.count === 0)) return false
+    if (home.pauses > 0 || home.loans !== undefined || peers!.hasOwnFramesInTransit || peers!.placement.leaving)
+      return false
+    if (home.noSender ?? home.noReceiver ?? chan.broken ?? home.core.channels.closed) return false
+    if (peers!.departedSides | peers!.doubtedSides | peers!.strayEnds || home.room!.isInexact) return false
+    if (chan.stream?.needsHome === true || chan.producerError !== undefined) return false
+    return home.senders.first?.wasOvertaken !== true && home.receivers.first?.wasOvertaken !== true
+  }
+  /** Returns true if the channel has a ring afterwards. */
+  tryOpen(): boolean {
+    const home = this.#home
+    const { chan, buffer, capacity, room } = home
+    this.#isWanted = true
+    this.isOpening = this.#canOpen() && home.granted > 0
+    if (this.isOpening) home.peers!.revoke()
+    if (this.isOpening || !this.#canOpen() || !room!.isSettled) return chan.port !== undefined
+    if ([...home.senders, ...home.receivers].some(waiter => waiter.needsHold)) return false
+    const cells = Math.min(Math.max(capacity, MIN_CELLS), Math.max(FIRST_CELLS, GROWTH * buffer.count))
+    const hold = this.#rings.create(capacity, cells)
+    if (hold !== undefined && this.#fill(hold) && room!.lend(hold.seats.address)) return this.#use(hold)
+    hold?.ring.freeAll()
+    if (hold !== undefined) this.#rings.retire(hold)
+    this.#delayNext()
+    return false
+  }
+  /** Copies the buffer into a ring that nobody knows yet. Returns false if that is not possible. */
+  #fill({ ring }: RingHold): boolean {
+    const { buffer, core, state } = this.#home
+    const scratch = this.#rings.outgoing
+    let index = 0
+    try {
+      // Ends are pinned when they are encoded, so they stay encoded, whatever becomes of the ring.
+      for (let at = 0; at < buffer.count; at++)
+        if (buffer.at(at) instanceof Carrier) buffer.replace(at, encoded(core, buffer.at(at)))
+      if (!this.#canOpen()) return false // a user's codec has used the channel
+      for (; index < buffer.count; index++) {
+        scratch.encode(core, buffer.at(index))
+        if (scratch.refersToShared || ring.push(scratch, 0) !== 'ok') break
+      }
+    } catch {
+      core.channels.entries.undo() // The receiver on this thread may not need the codec that has failed.
+    }
+    scratch.clear()
+    if (index < buffer.count) this.#misfits = index + 1
+    else if (state === 'closed') ring.close()
+    return this.#misfits === 0
+  }
+  #use(hold: RingHold): true {
+    const { chan, core, buffer, room, receivers, senders } = this.#home
+    while (buffer.count > 0) buffer.shift()
+    room!.publish()
+    this.#rings.sweepLater(hold)
+    const port = (chan.port = new Port(chan, this.#rings, hold))
+    const since = core.platform.now() - SENIOR_AFTER_MS
+    for (const waiter of receivers.takeAll()) port.add(waiter, false, since)
+    for (const waiter of senders.takeAll()) port.add(waiter, true, since)
+    port.settleBoth()
+    return true
+  }
+  #delayNext(): void {
+    this.#delayMs = Math.min(MAX_DELAY_MS, 2 * this.#delayMs || 1)
+  }
+
+  // ── taking back ─────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Gives up the ring if the home's thread only passes values to itself, which is faster in its own heap. */
+  noteLocalUse(valuesInARow: number): void {
+    if (valuesInARow < this.#localValuesToSeal) return
+    this.#localValuesToSeal *= 2
+    this.#isWanted = false
+    this.#home.chan.leaveRing()
+  }
+  /** Seals the ring, and moves its values and this thread's waiters to the home. */
+  takeBack(port: Port): void {
+    const home = this.#home
+    const { core, buffer } = home
+    const { ring } = port.hold
+    const { receivers, senders } = port.detach()
+    const scratch = this.#rings.remaining
+    ring.empty(scratch, () => buffer.push(retain(scratch.borrow(core))))
+    home.room!.takeBack(buffer.count)
+    for (const waiter of receivers) home.receivers.add(waiter)
+    for (const waiter of senders) home.senders.add(waiter)
+    this.#dismissSeats(port.hold)
+    if (ring.received + buffer.count < MIN_USEFUL_VALUES) this.#delayNext()
+    else this.#delayMs = 0
+    const { isClosed } = ring
+    this.#rings.retire(port.hold)
+    if (isClosed && home.state === 'open') home.close()
+    else home.settle()
+    this.retry()
+  }
+  /** Notes how each thread has used the ring, wakes the others so that they leave it, and awaits those with waiters. */
+  #dismissSeats({ seats }: RingHold): void {
+    const home = this.#home
+    const { core, chan, peers } = home
+    const parked = new Set<number>()
+    for (const seat of seats.all) {
+      const thread = seats.threadIn(seat)
+      const [received, sent] = [seats.hasTried(seat, RECEIVERS), seats.hasTried(seat, SENDERS)]
+      if (seat === seats.own) {
+        home.received += Number(received)
+        home.sent += Number(sent)
+        continue
+      }
+      for (const peer of peers!.all.filter(peer => peer.thread === thread)) {
+        peer.received ||= received
+        peer.sent ||= sent
+      }
+      if (core.peers.hasLost(thread)) continue
+      core.channels.sendToPeer(thread, chan.key!, WAKE, 0, 0, 0)
+      if (seats.isParked(seat, RECEIVERS) || seats.isParked(seat, SENDERS)) parked.add(thread)
+    }
+    if (parked.size === 0) return
+    this.#awaited = { threads: parked, cancelTimer: core.later(OVERDUE_AFTER_MS, () => this.#resume()) }
+    home.pauses++
+    home.areSendersPaused = true
+  }
+
+  /** Handles REQUEUED. */
+  onRequeued(thread: number, ringId: number, requeued: Requeued): void {
+    const { chan, peers } = this.#home
+    if (chan.port?.hold.seats.ringId === ringId) chan.leaveRing()
+    if (this.#awaited === undefined) return
+    for (const [ticket, arrival] of requeued) {
+      const waiter = peers!.waiters.get(thread, ticket)
+      if (waiter !== undefined) waiter.arrival = arrival
+    }
+    this.stopAwaiting(thread)
+  }
+  stopAwaiting(thread: number): void {
+    const threads = this.#awaited?.threads
+    if (threads?.delete(thread) === true && threads.size === 0) this.#resume()
+  }
+  #resume(): void {
+    const home = this.#home
+    this.#endWait()
+    sortByArrival(home.receivers)
+    sortByArrival(home.senders)
+    home.settle()
+    home.peers?.considerMove()
+    this.retry()
+  }
+  #endWait(): void {
+    if (this.#awaited === undefined) return
+    const home = this.#home
+    this.#awaited.cancelTimer()
+    this.#awaited = undefined
+    home.pauses--
+    home.areSendersPaused = false
+  }
+}
+
+/** Waiters that were never in the ring have come after those that were. */
+function sortByArrival(queue: WaitQueue): void {
+  const { early = [], late = [] } = Object.groupBy(queue.takeAll(), ({ arrival }) =>
+    arrival === undefined ? 'late' : 'early',
+  )
+  for (const waiter of [...early.toSorted((a, b) => (a.arrival! - b.arrival!) | 0), ...late]) queue.add(waiter)
+}
+
+/** Seals a channel's ring. The home takes its values back, and any other thread sends its waits to the home. */
+export function leaveRing(chan: Chan, port: Port): void {
+  if (chan.home !== undefined) return chan.home.ringControl!.takeBack(port)
+  const { core, proxy, key } = chan
+  const { ring, seats, owner } = port.hold
+  const { ringId } = seats
+  ring.seal()
+  proxy!.closed ||= ring.isClosed
+  const { receivers, senders } = port.detach()
+  core.channels.rings!.retireHoldOf(proxy!.entry)
+  const waits = [...receivers, ...senders] as Wait[]
+  for (const wait of waits) chan.reenter(wait)
+  const arrivals: Requeued = waits.flatMap(({ ticket, arrival }) => (arrival === undefined ? [] : [[ticket, arrival]]))
+  if (!core.peers.hasLost(owner))
+    core.channels.sendToPeer(owner, key!, REQUEUED, ringId, core.platform.thread, 0, arrivals)
+}

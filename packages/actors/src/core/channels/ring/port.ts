@@ -1,0 +1,465 @@
+// One thread's use of a channel whose buffer is a ring. The thread performs its own operations and keeps its own waiters.
+// Other threads only wake it, with a WAKE frame, when its waiters should try again.
+//
+// Invariants:
+// - No value or slot is on its way to a waiter. So a waiter is withdrawn, and a select is decided, without a message.
+// - While values or slots are available, as many parked threads have been woken, earliest first, or have a timer.
+// - A thread's waiters are served in order, and none ahead of a senior waiter of another thread (seats.ts).
+// - The home's port also serves the operations that other threads had sent to the home before they found the ring.
+// - Whatever the ring cannot do seals it. The home then takes its values and waiters back (control.ts).
+import { WAKE } from '../../frames/channel-frame.ts'
+import { Alarm } from '../../timers.ts'
+import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
+import type { Chan } from '../channel.ts'
+import { closedError, goneError } from '../errors.ts'
+import { DRAINED, NOTHING } from '../home.ts'
+import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
+import type { ChannelThread } from '../thread.ts'
+import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
+import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
+import type { Scratch } from './encoding.ts'
+import type { Ring, RingOutcome } from './ring.ts'
+import type { RingHold, Rings } from './rings.ts'
+import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './seats.ts'
+
+/**
+ * A wake-up costs many times as much as a value. So a thread that is woken in a burst naps when it parks again: it is then
+ * woken for half a buffer or when its partner pauses, and otherwise by its own timer after this long.
+ */
+const NAP_MS = 2
+const MIN_CAPACITY_FOR_NAPS = 16
+/** The delay before a select that another channel has claimed is tried again. */
+const CLAIM_RETRY_MS = 1
+/** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
+const MIN_RECEIVED_IN_A_ROW = 16
+
+/** Why a queue's waiters were not all served. 'behind': there is a senior waiter, or no value or slot. */
+type Obstacle = 'none' | 'behind' | 'claimed'
+
+/** The waiters of one side, which their thread shows in its seat. */
+class PortQueue extends WaitQueue {
+  readonly #port: Port
+  readonly side: Side
+  count = 0
+  hasTried = false
+  isServing = false
+  naps = false
+  /** Waits that must not overtake earlier ones of this thread, which the home is about to serve. */
+  held: WaitQueue | undefined = undefined
+  constructor(port: Port, side: Side) {
+    super()
+    this.#port = port
+    this.side = side
+  }
+  override remove(waiter: Waiter): void {
+    super.remove(waiter)
+    this.count--
+    this.#port.onRemoved(this, waiter)
+  }
+}
+
+export class Port {
+  readonly hold: RingHold
+  readonly ring: Ring
+  readonly #seats: Seats
+  readonly #chan: Chan
+  readonly #core: ChannelThread
+  readonly #rings: Rings
+  readonly #receivers = new PortQueue(this, RECEIVERS)
+  readonly #senders = new PortQueue(this, SENDERS)
+  #timer: Alarm | undefined = undefined
+  /** The receiver for which a value is being taken, and which the seat no longer counts as a taker. */
+  #taking: Waiter | undefined = undefined
+  #isOwing = false
+  /** When this port last woke a thread, and the thread's count of pauses at that time. */
+  #wokeAt = -Infinity
+  #wokeAtPause = -1
+  /** True if code on this thread has sent since the last receive, and has not had to wait. */
+  #isFeeding = false
+
+  constructor(chan: Chan, rings: Rings, hold: RingHold) {
+    this.hold = hold
+    this.ring = hold.ring
+    this.#seats = hold.seats
+    this.#chan = chan
+    this.#core = chan.core
+    this.#rings = rings
+  }
+  /** Call this after anything that may have sealed the ring. A port that is detached must not touch it. */
+  #isAttached(): boolean {
+    return this.#chan.port === this
+  }
+
+  // ── operations that do not wait ─────────────────────────────────────────────────────────────────────────────
+
+  /** Sends a value if it need not wait, and returns NOTHING. Otherwise returns its copy. Throws like `Chan.send`. */
+  put(value: unknown): HeldValue {
+    const reserved = this.#reserved(this.#senders, false)
+    if (!this.#hasRoom(reserved, 'send')) return hold(this.#core, value)
+    const scratch = this.#rings.outgoing
+    scratch.encode(this.#core, value)
+    const outcome = this.#push(scratch, reserved)
+    const unsent = outcome === 'ok' ? NOTHING : scratch.keep(this.#core)
+    this.#afterPush(outcome)
+    return unsent
+  }
+  /** Like `put`, but a value that is not sent stays untouched. A `trySend` does not wait for earlier waiters. */
+  offer(value: unknown, call: 'send' | 'trySend'): boolean {
+    const core = this.#core
+    const reserved = this.#reserved(this.#senders, call === 'trySend')
+    if (!this.#hasRoom(reserved, call)) return false
+    const scratch = this.#rings.outgoing
+    if (value instanceof MovedBytes) {
+      value.check()
+      scratch.encode(core, value.bytes)
+    } else if (typeof value !== 'object') scratch.encode(core, value)
+    else refusingMoved(WHOLE_VALUE_ONLY, () => scratch.encode(core, value))
+    const outcome = this.#push(scratch, reserved, call)
+    if (outcome !== 'ok') this.#dropEncoded(scratch)
+    else if (value instanceof MovedBytes) value.discard()
+    this.#afterPush(outcome)
+    if (outcome === 'closed') throw closedError(this.#chan.id, call)
+    return outcome === 'ok'
+  }
+  #hasRoom(reserved: number, call: 'send' | 'trySend'): boolean {
+    const room = this.#isAttached() ? this.ring.room(reserved, this.#takersFor(call)) : 'blocked'
+    if (room === 'closed') throw closedError(this.#chan.id, call)
+    if (room === 'sealed') this.#chan.leaveRing()
+    return room === 'ok'
+  }
+  /** As in Go, a waiting receiver makes a try succeed even if the buffer is full of values for other waiting receivers. */
+  #takersFor(call: 'send' | 'trySend'): Seats | undefined {
+    return call === 'trySend' ? this.#seats : undefined
+  }
+  #push(scratch: Scratch, reserved: number, call: 'send' | 'trySend' = 'send'): RingOutcome {
+    // The value's getters and codecs may have used the channel.
+    if (!this.#isAttached() || scratch.refersToShared) return 'sealed'
+    const outcome = this.ring.push(scratch, reserved, this.#takersFor(call))
+    if (outcome !== 'ok') return outcome
+    this.#core.channels.entries.begin()
+    if (!this.hold.needsSweep) this.#rings.sweepLater(this.hold)
+    this.#isFeeding = true
+    return outcome
+  }
+  #dropEncoded(scratch: Scratch): void {
+    scratch.clear()
+    this.#core.channels.entries.undo()
+  }
+  #afterPush(outcome: RingOutcome): void {
+    if (!this.#isAttached()) return
+    if (outcome === 'sealed') this.#chan.leaveRing()
+    else if (this.#seats.parkedThreads(RECEIVERS) > 0) this.#wake(this.#receivers, false)
+  }
+
+  /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. */
+  get(isTry: boolean): HeldValue {
+    const reserved = this.#reserved(this.#receivers, isTry)
+    if (!this.#isAttached()) return NOTHING
+    const scratch = this.#rings.incoming
+    const outcome = this.ring.pop(scratch, reserved)
+    if (outcome === 'sealed') this.#chan.leaveRing()
+    if (outcome !== 'ok') return outcome === 'closed' ? DRAINED : NOTHING
+    const inARow = this.ring.receivedInARow
+    const checksPlacement = inARow >= MIN_RECEIVED_IN_A_ROW && (inARow & (inARow - 1)) === 0
+    let value = scratch.borrow(this.#core)
+    // Serving this thread's waiters may use the scratch again.
+    if (this.#senders.first !== undefined) value = retain(value)
+    if (this.#seats.parkedThreads(SENDERS) > 0) this.#wake(this.#senders, false)
+    if (checksPlacement && this.#isAttached()) this.#checkPlacement()
+    return value
+  }
+  /** The home belongs on the only receiving thread, which needs no ring if it is also the only sending one. */
+  #checkPlacement(): void {
+    const { home, proxy } = this.#chan
+    const { ownInARow } = this.ring
+    if (home !== undefined) home.ringControl!.noteLocalUse(ownInARow)
+    else if (!this.#seats.haveOthersTried(RECEIVERS) || ownInARow >= MIN_RECEIVED_IN_A_ROW ** 2) proxy!.requestHome()
+  }
+  /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
+  shouldYieldToSender(): boolean {
+    if (!this.#isFeeding) return false
+    this.#isFeeding = false
+    return this.#isAttached() && this.#seats.haveOthersTried(RECEIVERS)
+  }
+
+  /** Returns how many values or slots a new operation must leave to waiters: all of them if it must queue. */
+  #reserved(queue: PortQueue, isTry: boolean): number {
+    const { side } = queue
+    if (!queue.hasTried) this.#noteTry(queue)
+    const remoteWaits = this.#chan.remoteWaits?.size ? this.#chan.countRemoteWaits(side === SENDERS) : 0
+    if (this.#seats.parkedThreads(side) === 0 && remoteWaits === 0 && queue.held === undefined) return 0
+    if (queue.first !== undefined) this.#settle(queue)
+    if (!this.#isAttached()) return 0
+    if (isTry) return this.#seats.waiters(side) + remoteWaits
+    if (queue.first !== undefined || remoteWaits > 0 || queue.held !== undefined) return Infinity
+    return this.#seats.hasSeniorBefore(side, undefined, this.#core.platform.now()) ? Infinity : 0
+  }
+  #noteTry(queue: PortQueue): void {
+    queue.hasTried = true
+    this.#seats.noteTry(queue.side)
+  }
+
+  /** Which operations would not have to wait, as the flags of readiness.ts. */
+  get readiness(): number {
+    const { ring } = this
+    const isDrained = ring.isClosed && ring.count === 0
+    return (ring.available(false) && CAN_RECEIVE) | (ring.available(true) && CAN_SEND) | (isDrained ? IS_DRAINED : 0)
+  }
+
+  /** Returns 'ok' if this call has closed the channel. */
+  close(): RingOutcome {
+    // A send that was not awaited gets its slot, if there is one, whoever waits elsewhere.
+    this.#serve(this.#senders, false)
+    const outcome = this.#isAttached() ? this.ring.close() : 'sealed'
+    if (outcome === 'sealed') this.#chan.leaveRing()
+    if (outcome === 'ok') this.settleBoth()
+    return outcome
+  }
+
+  // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Queues a wait of this thread. Returns false if it must follow earlier ones to the home instead. */
+  tryEnter(wait: Wait): boolean {
+    const queue = wait.sends ? this.#senders : this.#receivers
+    if (!queue.hasTried) this.#noteTry(queue)
+    if (queue.held !== undefined) queue.held.add(wait)
+    else if (this.#chan.countRemoteWaits(wait.sends) === 0) this.enter(wait, wait.sends)
+    else if (this.ring.available(wait.sends) === 0) return false
+    else (queue.held = new WaitQueue()).add(wait)
+    return true
+  }
+  /** Queues the held waits, if the home has answered all waits before them. */
+  releaseHeld(): void {
+    for (const queue of [this.#receivers, this.#senders]) {
+      const { held, side } = queue
+      if (held === undefined || this.#chan.countRemoteWaits(side === SENDERS) > 0) continue
+      queue.held = undefined
+      while (held.first !== undefined) {
+        const wait = held.first as Wait
+        held.remove(wait)
+        this.#chan.reenter(wait)
+      }
+    }
+  }
+  get hasHeld(): boolean {
+    return (this.#receivers.held ?? this.#senders.held) !== undefined
+  }
+  enter(waiter: Waiter, sends: boolean): void {
+    this.add(waiter, sends, this.#core.platform.now())
+    if (sends) this.#isFeeding = false
+    this.#settle(sends ? this.#senders : this.#receivers)
+  }
+  /** Queues a waiter without trying to serve it. */
+  add(waiter: Waiter, sends: boolean, since: number): void {
+    const queue = sends ? this.#senders : this.#receivers
+    waiter.arrival = this.#seats.nextArrival()
+    waiter.since = since | 0
+    queue.add(waiter)
+    if (!sends) this.#countTaker(waiter, 1)
+    this.#seats.show(queue.side, ++queue.count, queue.first!)
+    if (queue.count > 1) return
+    this.#rings.parkedQueues++
+    this.#park(queue)
+  }
+  #countTaker({ claimAt, local }: Waiter, change: number): void {
+    if (claimAt < 0 && local === undefined) this.#seats.addTakers(change)
+  }
+  #park({ side, naps }: PortQueue): void {
+    this.#seats.park(side, naps)
+    // A timer is due up to a millisecond late.
+    if (naps) this.#checkBy(this.#core.platform.now() + NAP_MS - 1)
+  }
+  onRemoved(queue: PortQueue, waiter: Waiter): void {
+    if (queue.side === RECEIVERS && waiter !== this.#taking) this.#countTaker(waiter, -1)
+    if (queue.first !== undefined) return this.#seats.show(queue.side, queue.count, queue.first)
+    this.#rings.parkedQueues--
+    if (this.#seats.unpark(queue.side) && !queue.isServing) this.#wake(queue, true)
+  }
+  /** Ends the use of the ring. Returns the waiters, which the seat goes on showing until the home has them all. */
+  detach(): { receivers: Waiter[]; senders: Waiter[] } {
+    this.#chan.port = undefined
+    if (this.#timer !== undefined) this.#core.timers.clear(this.#timer)
+    const takeAll = (queue: PortQueue): Waiter[] => {
+      if (queue.first !== undefined) this.#rings.parkedQueues--
+      const waiters = [...queue.takeAll(), ...(queue.held?.takeAll() ?? [])]
+      queue.held = undefined
+      return waiters
+    }
+    return { receivers: takeAll(this.#receivers), senders: takeAll(this.#senders) }
+  }
+
+  settleBoth(): void {
+    this.#settle(this.#senders)
+    this.#settle(this.#receivers)
+  }
+  /** Serves this thread's waiters as far as possible, and wakes the threads whose turn is next. */
+  #settle(queue: PortQueue): void {
+    if (this.#isAttached()) this.#wake(queue, true, this.#serve(queue))
+  }
+  #serve(queue: PortQueue, yieldsToSeniors = true): Obstacle {
+    if (queue.isServing) return 'none'
+    let obstacle: Obstacle = 'none'
+    queue.isServing = true
+    // This thread's waiters on the other side may make way for more.
+    for (let count = Infinity; queue.count > 0 && queue.count < count && this.#isAttached();) {
+      count = queue.count
+      obstacle = this.#serveInOrder(queue, yieldsToSeniors)
+      if (queue.count < count) this.#wake(queue.side === SENDERS ? this.#receivers : this.#senders, false)
+    }
+    queue.isServing = false
+    if (obstacle === 'claimed') this.#checkBy(this.#core.platform.now() + CLAIM_RETRY_MS)
+    return obstacle
+  }
+  #serveInOrder(queue: PortQueue, yieldsToSeniors: boolean): Obstacle {
+    const { side } = queue
+    let obstacle: Obstacle = 'none'
+    for (let waiter = queue.first; waiter !== undefined && this.#isAttached();) {
+      const hasRivals = yieldsToSeniors && this.#seats.parkedThreads(side) > 1
+      if (hasRivals && this.#seats.hasSeniorBefore(side, waiter.arrival, this.#core.platform.now())) return 'behind'
+      const outcome = side === SENDERS ? this.#admit(queue, waiter) : this.#deliver(queue, waiter)
+      if (outcome === 'blocked') return obstacle === 'none' ? 'behind' : obstacle
+      if (outcome === 'sealed') this.#chan.leaveRing()
+      if (outcome === 'claimed') obstacle = outcome
+      waiter = outcome === 'claimed' ? waiter.next : queue.first
+    }
+    return obstacle
+  }
+  #deliver(queue: PortQueue, waiter: Waiter): RingOutcome | 'claimed' {
+    if (this.ring.available(false) === 0) return 'blocked'
+    const claim = this.#claim(queue, waiter)
+    if (claim !== 'held') return claim
+    const scratch = this.#rings.incoming
+    this.#countTaker((this.#taking = waiter), -1)
+    const outcome = this.ring.pop(scratch, 0)
+    const isComplete = this.#endClaim(queue, waiter, outcome)
+    this.#taking = undefined
+    if (!isComplete) this.#countTaker(waiter, 1)
+    else if (outcome === 'ok') waiter.deliver(scratch.borrow(this.#core))
+    else waiter.ended()
+    return outcome
+  }
+  #admit(queue: PortQueue, waiter: Waiter): RingOutcome | 'claimed' {
+    let outcome = this.ring.room(0)
+    if (outcome === 'blocked' || outcome === 'sealed') return outcome
+    const scratch = this.#rings.outgoing
+    let failure: Error | undefined
+    try {
+      if (isDetached(waiter.value)) throw goneError()
+      scratch.encode(this.#core, outcome === 'ok' ? packable(waiter.value) : undefined)
+    } catch (error) {
+      failure = error as Error
+    }
+    // A user's codec may have ended the wait.
+    const claim = waiter.queue === queue ? this.#claim(queue, waiter) : 'ok'
+    if (claim === 'held' && outcome === 'ok' && failure === undefined) outcome = this.#push(scratch, 0)
+    const isComplete = claim === 'held' && this.#endClaim(queue, waiter, outcome)
+    this.#dropEncoded(scratch)
+    if (!isComplete) return claim === 'held' ? outcome : claim
+    if (failure !== undefined) waiter.fail(failure)
+    else if (outcome === 'ok') waiter.accepted()
+    else waiter.ended()
+    return outcome
+  }
+  /** Keeps other channels from choosing a waiter's select. 'ok' means that the select had ended, and the waiter is removed. */
+  #claim(queue: PortQueue, waiter: Waiter): 'held' | 'claimed' | 'ok' {
+    const { claimAt, claimWord, local } = waiter
+    const claim = claimAt >= 0 ? this.#core.claims.hold(claimAt, claimWord) : local?.settled === true ? 'gone' : 'won'
+    if (claim !== 'gone') return claim === 'won' ? 'held' : 'claimed'
+    queue.remove(waiter)
+    discard(this.#core, waiter.value)
+    return 'ok'
+  }
+  /** Returns true if the outcome completes the waiter, which then has left its queue. */
+  #endClaim(queue: PortQueue, waiter: Waiter, outcome: RingOutcome): boolean {
+    const { claimAt, claimWord, local } = waiter
+    if (outcome === 'blocked' || outcome === 'sealed') {
+      if (claimAt >= 0) this.#core.claims.release(claimAt, claimWord)
+      return false
+    }
+    if (claimAt >= 0) this.#core.claims.chooseHeld(claimAt, claimWord)
+    else if (local !== undefined) local.settled = true
+    queue.remove(waiter)
+    return true
+  }
+
+  // ── wake-ups ────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Wakes a parked thread for each value or slot, earliest first. Unless it `isUrgent`, one that naps may have to wait. */
+  #wake(queue: PortQueue, isUrgent: boolean, obstacle?: Obstacle): void {
+    const { side } = queue
+    const seats = this.#seats
+    let withNapping = true
+    while (this.#isAttached() && seats.parkedThreads(side) > (obstacle === undefined ? 0 : Math.min(1, queue.count))) {
+      const now = this.#core.platform.now()
+      const seat = seats.nextToWake(side, now, withNapping, obstacle === undefined || obstacle === 'behind')
+      // Later threads are woken when this one has been served, or has lost its precedence.
+      if (seat < 0 || (seat === seats.own && obstacle === 'behind')) return this.#checkBy(seats.overdueAt)
+      const available = this.ring.available(side === SENDERS)
+      if (available <= seats.wokenThreads) return available > 0 ? this.#checkBy(seats.overdueAt) : undefined
+      const isNapping = !isUrgent && seats.isNapping(seat, side)
+      if (isNapping && 2 * available < this.#chan.capacity) {
+        if (!this.#isOwing) this.#rings.owe(this)
+        this.#isOwing = true
+        if (seats.parkedThreads(side) === 1) return
+        withNapping = false
+        continue
+      }
+      const isBurst = this.#noteWakeUp(now) || isNapping
+      if (seat === seats.own) {
+        queue.naps = isBurst
+        obstacle = this.#serve(queue)
+      } else if (seats.tryWake(seat, side, now)) this.#post(seats.threadIn(seat), isBurst)
+    }
+  }
+  /** Returns true if the wake-up continues a burst. */
+  #noteWakeUp(now: number): boolean {
+    const isBurst = now - this.#wokeAt < NAP_MS && this.#wokeAtPause === this.#rings.pauses
+    this.#wokeAt = now
+    this.#wokeAtPause = this.#rings.pauses
+    return isBurst && this.#chan.capacity >= MIN_CAPACITY_FOR_NAPS
+  }
+  #post(thread: number, isBurst: boolean): void {
+    const { channels, peers } = this.#core
+    if (!peers.hasLost(thread)) channels.sendToPeer(thread, this.#chan.key!, WAKE, Number(isBurst), 0, 0)
+  }
+  wakeNapping(): void {
+    this.#isOwing = false
+    this.#wake(this.#receivers, true)
+    this.#wake(this.#senders, true)
+  }
+
+  /** Handles WAKE. */
+  onWake(isBurst: boolean): void {
+    if (this.ring.state === 'sealed') return this.#chan.leaveRing()
+    this.#answer(this.#senders, isBurst)
+    this.#answer(this.#receivers, isBurst)
+  }
+  #answer(queue: PortQueue, isBurst: boolean): void {
+    const { first, side } = queue
+    if (first === undefined) return
+    const waitedMs = this.#seats.msSinceWoken(side, this.#core.platform.now())
+    if (waitedMs < 0) return
+    queue.naps = isBurst
+    this.#park(queue)
+    this.#settle(queue)
+    if (waitedMs < OVERDUE_AFTER_MS || queue.first !== first || this.ring.available(side === SENDERS) > 0) return
+    // A thread that is always late could be overtaken for ever. The home serves its waiter without it.
+    first.wasOvertaken = true
+    this.#chan.leaveRing()
+  }
+  #checkBy(time: number): void {
+    if (time === Infinity || !this.#isAttached()) return
+    const timer = (this.#timer ??= new Alarm(() => this.#onTimer()))
+    if (timer.slot < 0 || timer.due > time) this.#core.timers.set(timer, time)
+  }
+  #onTimer(): void {
+    for (const queue of [this.#senders, this.#receivers]) {
+      if (!this.#isAttached()) return
+      if (queue.first !== undefined && this.#seats.isNapping(this.#seats.own, queue.side)) {
+        queue.naps = this.ring.available(queue.side === SENDERS) > 0
+        this.#park(queue)
+      }
+      this.#settle(queue)
+    }
+  }
+}

@@ -1,0 +1,313 @@
+// A bounded queue of encoded values in shared memory, to which any thread sends and from which any thread receives.
+//
+// Positions count the values, in steps of 2. Each has a cell of 64 bits: a stamp (the position after it, once it is filled)
+// and the address of the value. Cells are reused lap after lap.
+//
+// Invariants:
+// - Each operation takes effect by one atomic instruction, and needs no later step. So no thread ever waits for another,
+//   and a thread may be terminated anywhere.
+// - A sender writes its value into a block of its own, and then fills the first free cell. TAIL is only a lower bound of
+//   that cell's position.
+// - A receiver copies the value at HEAD, and then advances HEAD. If that fails, it drops the copy, which may be torn.
+// - A cell is filled again, and a block is freed, only after HEAD has passed its value.
+// - CLOSED and SEALED are flags in the first free cell, so they compete with senders for it. No cell is filled after them.
+// - FROZEN in HEAD stops all receivers. The ring's owner then takes the remaining values, and sets IS_EMPTIED.
+//
+// Memory ordering, by JavaScript's memory model. All words of the header and the cells are accessed with Atomics, and each
+// always with the same size. So these accesses are sequentially consistent. Plain accesses are ordered by them:
+// - The header's constants and the zeroed cells are written before the ring's address is published.
+// - A value is written before the swap that fills its cell, and read after a load of that cell. So the read sees it.
+// - A block is reused after its sender has loaded a later HEAD, or IS_EMPTIED. Only read-modify-write operations change
+//   HEAD, so that load synchronizes with the swap of the value's receiver. So a copy whose swap succeeds is never torn.
+//
+// Positions wrap after 2^31 values. A thread must not be suspended inside one operation for that long.
+import { copyBytes } from '../../buffers.ts'
+import { RingQueue } from '../../turns/queues/ring-queue.ts'
+import { type Arena, log2 } from './arena.ts'
+
+/** 'closed' and 'sealed' are final. A sealed ring takes no more values, because its channel goes back to its home. */
+export type RingOutcome = 'ok' | 'blocked' | 'closed' | 'sealed'
+
+// The words of the header. Receivers write to its first cache line, and senders to its second.
+const HEAD = 0
+const TAIL = 16
+const IS_EMPTIED = 17
+const CELLS = 18
+const SIZE = 19
+const HEADER_BYTES = 128
+
+const STEP = 2
+const FROZEN = 1
+const CLOSED = 1
+const SEALED = 2
+const FLAGS = CLOSED | SEALED
+
+/** A block starts with one word: the value's length, and its tag in the lowest bits. */
+const TAG_BITS = 2
+/** A larger value takes the home's way, whose memory goes back to the system after use. */
+export const MAX_VALUE_BYTES: number = 256 * 1024 - 4
+/** Up to this many bytes, a loop copies faster than a call. */
+const MAX_LOOP_COPY_BYTES = 96
+
+/** Converts between a cell and its two words. */
+const halves = new Int32Array(2)
+const cell = new BigInt64Array(halves.buffer)
+const STAMP = 0
+const CONTENT = 1
+
+/** An encoded value in a thread's own memory. The ring gives no meaning to its `tag`, a number from 0 to 3. */
+export class Encoded {
+  tag = 0
+  bytes: Uint8Array
+  start = 0
+  end = 0
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes
+  }
+}
+
+/** Counts waiting receivers. It is read after HEAD, and must drop before one of them advances HEAD. */
+export interface Takers {
+  readonly takers: number
+}
+
+/** One thread's handle of a ring. */
+export class Ring {
+  readonly address: number
+  /** How many values in a row this thread has received, and how many of the latest it had sent itself. */
+  receivedInARow = 0
+  ownInARow = 0
+  readonly #arena: Arena
+  readonly #words: Int32Array
+  readonly #at: number
+  readonly #capacity: number
+  readonly #firstCell: number
+  readonly #size: number
+  /** What `#findTail` has found: the first free position, and its cell. */
+  #tail = 0
+  #tailCell = 0n
+  #tailFlags = 0
+  /** True if `room` has found that `#tail` may be filled. */
+  #hasRoom = false
+  #nextReceived = 0
+  /** The blocks of this thread that may still be read: for each, the position after its value, and its address. */
+  readonly #sent = new RingQueue<number>(0)
+
+  constructor(arena: Arena, address: number, capacity: number) {
+    this.address = address
+    this.#arena = arena
+    this.#words = arena.words
+    this.#at = address >> 2
+    this.#capacity = capacity
+    this.#firstCell = Atomics.load(arena.words, this.#at + CELLS) >> 3
+    this.#size = Atomics.load(arena.words, this.#at + SIZE)
+  }
+  /** A ring with fewer cells than its capacity asks to be sealed when they are full. Undefined if the arena is full. */
+  static create(arena: Arena, capacity: number, minCells: number = capacity): Ring | undefined {
+    const size = 2 ** log2(minCells)
+    const address = arena.allocate(HEADER_BYTES)
+    const cells = address && arena.allocate(8 * size)
+    if (cells === 0) return void (address && arena.free(address))
+    arena.longWords.fill(0n, cells >> 3, (cells >> 3) + size)
+    for (const word of [HEAD, TAIL, IS_EMPTIED]) Atomics.store(arena.words, (address >> 2) + word, 0)
+    Atomics.store(arena.words, (address >> 2) + CELLS, cells)
+    Atomics.store(arena.words, (address >> 2) + SIZE, size)
+    return new Ring(arena, address, capacity)
+  }
+  /** Frees the ring on the thread that has created it, once no other thread can reach it. */
+  destroy(): void {
+    this.freeAll()
+    this.#arena.free(this.#firstCell << 3)
+    this.#arena.free(this.address)
+  }
+
+  #cellAt(position: number): number {
+    return this.#firstCell + ((position >> 1) & (this.#size - 1))
+  }
+  /** Loads a position's cell into `halves`. Returns 0 if it is filled, more if it is not yet, and less if it is reused. */
+  #load(position: number): number {
+    cell[0] = Atomics.load(this.#arena.longWords, this.#cellAt(position))
+    return (position + STEP - halves[STAMP]!) | 0
+  }
+  #head(): number {
+    return Atomics.load(this.#words, this.#at + HEAD) & ~FROZEN
+  }
+  #findTail(): void {
+    let tail = Atomics.load(this.#words, this.#at + TAIL)
+    for (let lag = this.#load(tail); lag <= 0; lag = this.#load(tail))
+      tail = lag === 0 ? (tail + STEP) | 0 : this.#head()
+    this.#tail = tail
+    this.#tailCell = cell[0]!
+    this.#tailFlags = halves[CONTENT]! & FLAGS
+    this.#hasRoom = false
+  }
+  #swapTail(stamp: number, content: number): boolean {
+    halves[STAMP] = stamp
+    halves[CONTENT] = content
+    const expected = this.#tailCell
+    return Atomics.compareExchange(this.#arena.longWords, this.#cellAt(this.#tail), expected, cell[0]!) === expected
+  }
+
+  // ── state ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** 'ok' while the ring is open. A ring that is closed and sealed is 'sealed'. */
+  get state(): RingOutcome {
+    this.#findTail()
+    return outcomeOf(this.#tailFlags, 'ok')
+  }
+  get isClosed(): boolean {
+    this.#findTail()
+    return (this.#tailFlags & CLOSED) !== 0
+  }
+  /** The number of values. It is at least the number that were there throughout the call. */
+  get count(): number {
+    const head = this.#head()
+    this.#findTail()
+    return Math.min(this.#size, (this.#tail - head) >> 1)
+  }
+  /** How many sends or receives would not have to wait: all of them, once the ring is closed or sealed. */
+  available(toSend: boolean): number {
+    if (!toSend) {
+      const { count } = this
+      return this.#tailFlags === 0 ? count : Infinity
+    }
+    this.#findTail()
+    return this.#tailFlags === 0 ? Math.max(0, this.#capacity - ((this.#tail - this.#head()) >> 1)) : Infinity
+  }
+  /** The number of values that have been received, until it wraps. */
+  get received(): number {
+    return this.#head() >>> 1
+  }
+
+  // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /**
+   * 'ok' if a value fits besides `reserved` free slots. 'sealed' also means that the caller must seal the ring. Values
+   * for which `takers` wait do not count against the capacity, as far as there are cells.
+   */
+  room(reserved: number, takers?: Takers): RingOutcome {
+    this.#findTail()
+    if (this.#tailFlags !== 0) return outcomeOf(this.#tailFlags, 'ok')
+    const head = this.#head()
+    this.#freeUpTo(head)
+    const count = (this.#tail - head) >> 1
+    const excess = count + reserved - this.#capacity
+    if (excess >= 0 && (takers === undefined || count >= this.#size || excess >= takers.takers)) return 'blocked'
+    this.#hasRoom = count < this.#size
+    return this.#hasRoom ? 'ok' : 'sealed'
+  }
+  /** Sends a value. Its outcomes are those of `room`, and a value for which there is no memory gets 'sealed'. */
+  push({ tag, bytes, start, end }: Encoded, reserved: number, takers?: Takers): RingOutcome {
+    const block = end - start > MAX_VALUE_BYTES ? 0 : this.#arena.allocate(4 + end - start)
+    if (block === 0) return 'sealed'
+    this.#words[block >> 2] = ((end - start) << TAG_BITS) | tag
+    copy(bytes, start, end, this.#arena.bytes, block + 4)
+    for (;;) {
+      const outcome = this.#hasRoom ? 'ok' : this.room(reserved, takers)
+      if (outcome !== 'ok') {
+        this.#arena.free(block)
+        return outcome
+      }
+      this.#hasRoom = false
+      const next = (this.#tail + STEP) | 0
+      if (!this.#swapTail(next, block)) continue
+      Atomics.store(this.#words, this.#at + TAIL, next)
+      this.#sent.push(next)
+      this.#sent.push(block)
+      return 'ok'
+    }
+  }
+  /** Returns 'ok' if this call has closed the ring. */
+  close(): RingOutcome {
+    return this.#end(CLOSED, FLAGS)
+  }
+  /** Returns true if this call has sealed the ring. */
+  seal(): boolean {
+    return this.#end(SEALED, SEALED) === 'ok'
+  }
+  #end(flag: number, preventingFlags: number): RingOutcome {
+    do {
+      this.#findTail()
+      if ((this.#tailFlags & preventingFlags) !== 0) return outcomeOf(this.#tailFlags, 'ok')
+    } while (!this.#swapTail(halves[STAMP]!, halves[CONTENT]! | flag))
+    return 'ok'
+  }
+
+  // ── receive ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Takes the next value, if `reserved` further ones stay. 'closed' means that the ring is also empty. */
+  pop(into: Encoded, reserved: number): RingOutcome {
+    for (;;) {
+      const head = Atomics.load(this.#words, this.#at + HEAD)
+      if ((head & FROZEN) !== 0) return 'sealed'
+      const lag = this.#load(head)
+      if (lag > 0) return outcomeOf(halves[CONTENT]! & FLAGS, 'blocked')
+      if (lag < 0) continue
+      const block = halves[CONTENT]! & ~FLAGS
+      if (reserved > 0 && this.count <= reserved) return 'blocked'
+      this.#read(block, into)
+      const next = (head + STEP) | 0
+      if (Atomics.compareExchange(this.#words, this.#at + HEAD, head, next) !== head) continue
+      if (head !== this.#nextReceived) this.receivedInARow = this.ownInARow = 0
+      this.#nextReceived = next
+      this.receivedInARow++
+      this.ownInARow = this.#arena.isOwn(block) ? this.ownInARow + 1 : 0
+      return 'ok'
+    }
+  }
+  #read(block: number, into: Encoded): void {
+    const { bytes } = this.#arena
+    const first = this.#words[block >> 2]!
+    // The block may have been reused since its cell was loaded, so its length may be anything.
+    const length = Math.min(first >>> TAG_BITS, MAX_VALUE_BYTES, bytes.length - block - 4)
+    if (length > into.bytes.length) into.bytes = new Uint8Array(2 ** log2(length))
+    copy(bytes, block + 4, block + 4 + length, into.bytes, 0)
+    into.tag = first & ((1 << TAG_BITS) - 1)
+    into.start = 0
+    into.end = length
+  }
+  /** Seals the ring and stops all receivers. Returns true if no other call has done the latter. */
+  freeze(): boolean {
+    this.seal()
+    return (Atomics.or(this.#words, this.#at + HEAD, FROZEN) & FROZEN) === 0
+  }
+  /** Freezes the ring, and calls `take` after it has copied each remaining value. Only the ring's owner calls this. */
+  empty(into: Encoded, take: () => void): void {
+    this.freeze()
+    this.#findTail()
+    for (let position = this.#head(), tail = this.#tail; position !== tail; position = (position + STEP) | 0) {
+      this.#load(position)
+      this.#read(halves[CONTENT]! & ~FLAGS, into)
+      take()
+    }
+    Atomics.store(this.#words, this.#at + IS_EMPTIED, 1)
+  }
+
+  // ── this thread's blocks ────────────────────────────────────────────────────────────────────────────────────
+
+  /** Frees the blocks whose values have been taken. Returns true if none is left. */
+  freeTaken(): boolean {
+    if (Atomics.load(this.#words, this.#at + IS_EMPTIED) === 0) this.#freeUpTo(this.#head())
+    else this.freeAll()
+    return this.#sent.count === 0
+  }
+  /** Call this only if no thread will take another value. */
+  freeAll(): void {
+    if (this.#sent.count > 0) this.#freeUpTo(this.#sent.at(this.#sent.count - 2))
+  }
+  #freeUpTo(head: number): void {
+    const sent = this.#sent
+    while (sent.count > 0 && ((head - sent.at(0)) | 0) >= 0) {
+      sent.shift()
+      this.#arena.free(sent.shift())
+    }
+  }
+}
+
+function outcomeOf(flags: number, ifOpen: RingOutcome): RingOutcome {
+  return flags === 0 ? ifOpen : flags === CLOSED ? 'closed' : 'sealed'
+}
+function copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
+  if (end - start > MAX_LOOP_COPY_BYTES) copyBytes(from, start, end, to, at)
+  else for (let index = start; index < end; index++) to[at++] = from[index]!
+}

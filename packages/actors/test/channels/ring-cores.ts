@@ -1,0 +1,21 @@
+// What the tests of rings need of simulated cores.
+import type { Channel } from '@troupe/actors'
+import { chanOf, type Cores, type CoresOptions, onCores } from './cores.ts'
+
+/** Too large for a ring. */
+export const LARGE = 'x'.repeat(300_000)
+export const upTo = (end: number): number[] => Array.from({ length: end }, (_, n) => n)
+export const onRings = (run: (cores: Cores) => Promise<void>, options: CoresOptions = {}): Promise<void> =>
+  onCores(run, { ...options, rings: true })
+export const hasRing = (end: Channel<any>): boolean => chanOf(end).port !== undefined
+
+/** A channel of thread 0, with its ends on all three threads. */
+export function everywhere<T>(cores: Cores, capacity: number): Channel<T>[] {
+  const home = cores.channel<T>(0, { capacity })
+  return [home, cores.give(home, 1), cores.give(home, 2)]
+}
+/** Cuts a thread off, as if it were computing. Returns the function that ends this. */
+export function block(cores: Cores, thread: number): () => void {
+  const releases = [0, 1, 2].filter(other => other !== thread).map(other => cores.hold(other, thread))
+  return () => releases.forEach(release => release())
+}

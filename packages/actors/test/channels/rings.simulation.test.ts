@@ -1,0 +1,261 @@
+// Buffered channels between threads, whose buffers are rings: the order of waiters, the way back to the home and to a new
+// ring, and memory.
+import type { Channel } from '@troupe/actors'
+import { describe, expect, test } from 'vitest'
+import { collect, collectByHand, onCollected } from './collected.ts'
+import { chanOf, type Cores } from './cores.ts'
+import { block, everywhere, hasRing, LARGE, onRings, upTo } from './ring-cores.ts'
+
+collectByHand()
+
+describe('no thread waits for a third one', () => {
+  test.each([1, 4, 64])('values pass between two threads while the home is blocked, with capacity %i', capacity =>
+    onRings(async cores => {
+      const [, sender, receiver] = everywhere<number>(cores, capacity)
+      block(cores, 0)
+      const received = Array.fromAsync(receiver!)
+      for (const n of upTo(200)) await sender!.send(n)
+      sender!.close()
+      expect(await received).toEqual(upTo(200))
+    }),
+  )
+
+  test.each([1, 4])('a blocked thread with a waiter holds up other receivers for 50 ms, with capacity %i', capacity =>
+    onRings(async cores => {
+      const [sender, blocked, receiver] = everywhere<number>(cores, capacity)
+      const late = blocked!.receive()
+      await cores.sim.sleep(10)
+      const release = block(cores, 1)
+      const received = Promise.all(upTo(10).map(() => receiver!.receive()))
+      const startedAt = cores.sim.now()
+      for (const n of upTo(10)) await sender!.send(n)
+      expect((await received).map(({ value }) => value)).toEqual(upTo(10))
+      expect(cores.sim.now() - startedAt).toSatisfy((ms: number) => ms >= 49 && ms < 90)
+      release()
+      await sender!.send(10)
+      expect(await late).toEqual({ value: 10 })
+    }),
+  )
+
+  test('a thread that is always late is not overtaken for ever', () =>
+    onRings(async cores => {
+      const [sender, slow, quick] = everywhere<number>(cores, 4)
+      let isServed = false
+      void slow!.receive().then(() => (isServed = true))
+      void Array.fromAsync(quick!)
+      await cores.sim.sleep(10)
+      for (let round = 0; round < 3; round++) {
+        const release = block(cores, 1)
+        await sender!.send(round)
+        await cores.sim.sleep(100)
+        release()
+        await cores.sim.sleep(20)
+      }
+      expect(isServed).toBe(true)
+      sender!.close()
+    }))
+})
+
+describe.each(upTo(5))('waiters are served in their order of arrival, seed %i', seed => {
+  const THREADS = [1, 2, 1, 0, 2, 2, 0, 1]
+  const cases = [1, 3, 32].flatMap(capacity => [-1, 0, 3].map(largeAt => ({ capacity, largeAt })))
+
+  test.each(cases)('receivers, with capacity $capacity and a large value at $largeAt', ({ capacity, largeAt }) =>
+    onRings(
+      async cores => {
+        const ends = everywhere<[number, string?]>(cores, capacity)
+        const waits: Promise<[number, string?] | undefined>[] = []
+        for (const [n, thread] of THREADS.entries()) {
+          waits.push(cores.receive(ends[thread]!, n % 3 === 2 ? 'select' : 'receive'))
+          await cores.sim.sleep(3)
+        }
+        for (const n of THREADS.keys()) await ends[seed % 3]!.send(n === largeAt ? [n, LARGE] : [n])
+        expect((await Promise.all(waits)).map(value => value![0])).toEqual([...THREADS.keys()])
+      },
+      { seed },
+    ),
+  )
+
+  test.each(cases)('senders, with capacity $capacity and a large value at $largeAt', ({ capacity, largeAt }) =>
+    onRings(
+      async cores => {
+        const ends = everywhere<[number, string?]>(cores, capacity)
+        while (ends[0]!.trySend([-1]));
+        const sends: Promise<void>[] = []
+        for (const [n, thread] of THREADS.entries()) {
+          sends.push(ends[thread]!.send(n === largeAt ? [n, LARGE] : [n]))
+          await cores.sim.sleep(3)
+        }
+        const received: number[] = []
+        for (const _ of upTo(capacity + THREADS.length)) received.push((await ends[seed % 3]!.receive()).value![0])
+        expect(received.slice(capacity)).toEqual([...THREADS.keys()])
+        await Promise.all(sends)
+      },
+      { seed },
+    ),
+  )
+})
+
+describe('tries', () => {
+  test('tryReceive finds a value that another thread has just sent', () =>
+    onRings(async cores => {
+      const [, sender, receiver] = everywhere<number>(cores, 2)
+      expect([1, 2, 3].map(n => sender!.trySend(n))).toEqual([true, true, false])
+      expect(upTo(3).map(() => receiver!.tryReceive()?.value)).toEqual([1, 2, undefined])
+      sender!.close()
+      expect([receiver!.closed, receiver!.tryReceive()?.done]).toEqual([true, true])
+    }))
+
+  test('trySend succeeds once more for each waiting receiver, and tryReceive leaves those their values', () =>
+    onRings(async cores => {
+      const [sender, ...receivers] = everywhere<number>(cores, 1)
+      const waits = [0, 1, 0].map(at => receivers[at]!.receive())
+      await cores.sim.sleep(5)
+      expect(sender!.trySend(0)).toBe(true)
+      expect(sender!.tryReceive()).toBeUndefined()
+      expect([1, 2, 3, 4].map(n => sender!.trySend(n))).toEqual([true, true, true, false])
+      expect((await Promise.all(waits)).map(({ value }) => value)).toEqual([0, 1, 2])
+    }))
+
+  test.each([0, 0.5, 20])('trySend counts exactly %i ms after a large value has sealed the ring', ms =>
+    onRings(async cores => {
+      const ends = everywhere<string>(cores, 5)
+      expect([ends[2]!.trySend('a'), ends[1]!.trySend(LARGE)]).toEqual([true, true])
+      if (ms > 0) await cores.sim.sleep(ms)
+      expect([2, 1, 0, 2, 1, 0].map(at => ends[at]!.trySend('b'))).toEqual([true, true, true, false, false, false])
+      ends[0]!.close()
+      expect((await Array.fromAsync(ends[2]!)).map(({ length }) => length).toSorted((a, b) => a - b)).toEqual([
+        1,
+        1,
+        1,
+        1,
+        LARGE.length,
+      ])
+    }),
+  )
+})
+
+describe('a channel returns to a ring', () => {
+  const passesWithoutHome = async (cores: Cores, ends: Channel<unknown>[]): Promise<void> => {
+    await cores.sim.sleep(20)
+    const [sender, receiver] = ends.filter(end => chanOf(end).home === undefined)
+    expect([sender!.trySend(7), receiver!.tryReceive()]).toEqual([true, { value: 7 }])
+  }
+
+  test.each([0, 1, 2])('after thread %i has received a large value', thread =>
+    onRings(async cores => {
+      const ends = everywhere<unknown>(cores, 4)
+      await ends[1]!.send(LARGE)
+      await cores.sim.sleep(20)
+      expect(hasRing(ends[0]!)).toBe(false)
+      expect((await ends[thread]!.receive()).value).toBe(LARGE)
+      await passesWithoutHome(cores, ends)
+    }),
+  )
+
+  test('after its home has moved, with its values', () =>
+    onRings(async cores => {
+      const ends = everywhere<unknown>(cores, 4)
+      await ends[1]!.send({ first: true })
+      await cores.call(ends[2]!)
+      await cores.sim.sleep(20)
+      expect(ends[0]!.tryReceive()).toEqual({ value: { first: true } })
+      await passesWithoutHome(cores, ends)
+    }))
+
+  test('after the loss of a sender, whose values stay', () =>
+    onRings(async cores => {
+      cores.sim.on('threadLost', () => {})
+      const [home, lost, other] = everywhere<number>(cores, 4)
+      await Promise.all([lost!.send(1), other!.send(2)])
+      cores.sim.loseThread(1)
+      await cores.sim.sleep(50)
+      expect(upTo(3).map(() => other!.tryReceive()?.value)).toEqual([1, 2, undefined])
+      expect(hasRing(home!)).toBe(true)
+    }))
+
+  test('with more cells, when its values have outgrown the first', () =>
+    onRings(async cores => {
+      const [home, sender, receiver] = everywhere<number>(cores, 1_000_000)
+      for (const n of upTo(3_000)) expect(sender!.trySend(n)).toBe(true)
+      await cores.sim.sleep(20)
+      expect(hasRing(home!)).toBe(true)
+      expect(upTo(3_000).map(() => receiver!.tryReceive()?.value)).toEqual(upTo(3_000))
+    }))
+
+  test('when another thread uses it, after one thread has passed values only to itself', () =>
+    onRings(async cores => {
+      const ends = everywhere<unknown>(cores, 4)
+      for (const n of upTo(1_000)) {
+        await ends[1]!.send(n)
+        expect((await ends[1]!.receive()).value).toBe(n)
+        if (n % 10 === 0) await cores.sim.sleep(1)
+      }
+      expect([chanOf(ends[1]!).home !== undefined, hasRing(ends[1]!)]).toEqual([true, false])
+      await Promise.all([ends[2]!.send(1), ends[1]!.receive()])
+      await passesWithoutHome(cores, ends)
+    }))
+
+  test('when the arena has room again, and loses no value while it is full', () =>
+    onRings(async cores => {
+      const ends = everywhere<unknown>(cores, 100)
+      for (const n of upTo(100)) await ends[1]!.send([n, 'x'.repeat(100_000)])
+      await cores.sim.sleep(50)
+      expect(hasRing(ends[0]!)).toBe(false)
+      for (const n of upTo(100)) expect(((await ends[0]!.receive()).value as number[])[0]).toBe(n)
+      await cores.sim.sleep(100)
+      await passesWithoutHome(cores, ends)
+    }))
+})
+
+describe('the memory of rings', () => {
+  function takenBytes(cores: Cores): number {
+    const running = cores.world.threads.filter(({ gone }) => !gone)
+    for (const _ of upTo(2)) for (const { core } of running) core.channels.rings?.sweep()
+    return cores.core(0).channels.ensureRings().arena.takenBytes
+  }
+
+  test('stays flat while channels come and go, with unread values', () =>
+    onCollected(
+      async cores => {
+        const sizes: number[] = []
+        for (const n of upTo(300)) {
+          const [home, sender, receiver] = everywhere<string>(cores, 128)
+          for (const _ of upTo(4)) await sender!.send('x'.repeat(500))
+          await receiver!.receive()
+          expect(hasRing(home!)).toBe(true)
+          for (const end of [sender!, receiver!]) collect(end)
+          await cores.sim.sleep(10)
+          if (n === 20 || n === 299) sizes.push(takenBytes(cores))
+        }
+        expect(sizes[1]).toBe(sizes[0])
+      },
+      { rings: true },
+    ))
+
+  test('is given back by an idle channel whose values have been received', () =>
+    onRings(async cores => {
+      const [home, sender] = everywhere<string>(cores, 200)
+      for (const _ of upTo(200)) await sender!.send('x'.repeat(2_000))
+      const full = takenBytes(cores)
+      for (const _ of upTo(200)) await home!.receive()
+      expect(takenBytes(cores)).toBeLessThan(full / 10)
+    }))
+
+  test('is given back by a lost thread, for its values and for its own rings', () =>
+    onRings(async cores => {
+      cores.sim.on('threadLost', () => {})
+      let lost = 0
+      cores.sim.on('deadLetter', ({ count }) => void (lost += count))
+      const [home, sender] = everywhere<string>(cores, 200)
+      const own = cores.give(cores.channel<string>(1, { capacity: 200 }), 2)
+      for (const _ of upTo(100)) await Promise.all([sender!.send('x'.repeat(2_000)), own.send('x'.repeat(2_000))])
+      const full = takenBytes(cores)
+      cores.sim.loseThread(1)
+      await cores.sim.sleep(2_000)
+      for (const _ of upTo(100)) expect((await home!.receive()).value).toHaveLength(2_000)
+      await expect(own.receive()).rejects.toMatchObject({ code: 'thread-lost' })
+      expect(takenBytes(cores)).toBeLessThan(full / 10)
+      expect(lost).toBe(100)
+    }))
+})

@@ -1,0 +1,106 @@
+// The spare thread starts for goroutines that keep the other threads busy, and for nothing else.
+import { expect, test } from 'vitest'
+import { project, runIn } from './project.ts'
+
+const machine = (cores: number): string =>
+  `Object.assign(require('node:os'), { availableParallelism: () => ${cores}, totalmem: () => 2 ** 36 })
+  process.constrainedMemory = () => 0
+  globalThis.workers = []
+  require('node:diagnostics_channel').subscribe('worker_threads', ({ worker }) => workers.push(worker))`
+const WORK = `import { behavior, goroutine } from '@troupe/actors'
+  /** Keeps its thread busy until \`count\` of its kind run at the same time, or for \`ms\`. */
+  export const meet = goroutine(import.meta, 'meet', async (ctx, { buffer }, count, ms = 20_000) => {
+    const arrived = new Int32Array(buffer)
+    Atomics.add(arrived, 0, 1)
+    for (const until = Date.now() + ms; Atomics.load(arrived, 0) < count; Atomics.wait(arrived, 1, 0, 1))
+      if (Date.now() > until) return false
+    return true
+  })
+  export const idle = goroutine(import.meta, 'idle', async (ctx, from, list) => [(await from.receive()).value, list])
+  export const counter = behavior(import.meta, {
+    name: 'counter',
+    state: () => ({ count: 0 }),
+    handlers: { add: ctx => ++ctx.state.count, crash: () => process.exit(1) },
+  })`
+
+/** Prints what the body prints, and then the number of workers. */
+async function outputOf(cores: number, options: string, body: string): Promise<string> {
+  const cwd = project({
+    'machine.cjs': machine(cores),
+    'work.js': WORK,
+    'main.js': `import { createSystem, pool, shared } from '@troupe/actors'
+      import { setTimeout as sleep } from 'node:timers/promises'
+      import { counter, idle, meet } from './work.js'
+      const system = await createSystem({ askDeadline: 60_000, blockedAfter: 0, endBlockedAfter: 0, ${options} })
+      const [gate, jobs] = [shared(new Uint8Array(8)), system.channel({ capacity: 8 })]
+      const times = (count, make) => Array.from({ length: count }, make)
+      ${body}
+      console.log(workers.length)
+      await system.close()`,
+  })
+  const { stdout, stderr } = await runIn(cwd, '-r', './machine.cjs', 'main.js')
+  return stdout + stderr
+}
+/** Leaves an idle goroutine on a thread that has gone to sleep. */
+const WARM = `system.go(idle(system.channel()))
+  await (await system.spawn(counter)).ask.add()
+  await sleep(500)`
+
+test.each([
+  ['goAll', 2, 'await system.goAll(times(2, () => meet(gate, 2)))'],
+  ['go', 2, 'await Promise.all(times(2, () => system.go(meet(gate, 2)).done))'],
+  ['goAll', 4, 'await system.goAll(times(4, () => meet(gate, 4)))'],
+])('busy goroutines of %s get a thread for each of %i cores', async (_, cores, results) => {
+  expect(await outputOf(cores, '', `console.log((${results}).every(Boolean))`)).toBe(`true\n${cores}`)
+})
+
+test('an explicit number of threads stays exact', async () => {
+  const body = 'console.log(...await system.goAll(times(2, () => meet(gate, 3, 200))))'
+  expect(await outputOf(2, 'threads: 1', body)).toBe('false false\n1')
+})
+
+test('goroutines that wait share a thread, and get their arguments as they were at the start', async () => {
+  const body = `${WARM}
+    const list = [1]
+    const tasks = times(2, () => system.go(idle(jobs, list)))
+    list.push(2)
+    await sleep(200)
+    for (const job of ['a', 'a']) await jobs.send(job)
+    console.log(JSON.stringify(await Promise.all(tasks.map(({ done }) => done))))`
+  expect(await outputOf(2, '', body)).toBe('[["a",[1]],["a",[1]]]\n1')
+})
+
+test('a goroutine whose start is deferred can be named, stopped and refused at once', async () => {
+  const body = `${WARM}
+    const [named, stopped] = times(2, () => system.go(idle(jobs)))
+    console.log(/^idle#1/.test(named.id))
+    await stopped.stop()
+    console.log(await stopped.done.catch(error => error.name))
+    try { system.go(idle(jobs, () => {})) } catch (error) { console.log(error.name) }
+    const controller = new AbortController()
+    const group = system.goAll(times(3, () => idle(jobs)), { signal: controller.signal })
+    controller.abort()
+    console.log(await group.catch(error => error.name))`
+  expect(await outputOf(2, '', body)).toBe('true\nActorStopped\nNotSendable\nAborted\n1')
+})
+
+test('a close ends the goroutines whose start is deferred', async () => {
+  const body = `${WARM}
+    const ends = times(2, () => system.go(idle(jobs)).done.catch(() => 'ended'))
+    await system.close()
+    console.log(...await Promise.all(ends))`
+  expect(await outputOf(2, '', body)).toBe('ended ended\n1')
+})
+
+test('actors, pools, shards and the replacement of a lost thread do not start it', async () => {
+  const body = `const { sharded } = await import('@troupe/ring')
+    const first = await system.spawn(counter)
+    await Promise.all(times(4, () => system.spawn(counter)))
+    await (await system.spawn(pool(counter))).ask.add()
+    await (await system.spawn(sharded(counter))).at('a').ask.add()
+    first.tell.crash()
+    await Promise.all(['threadLost', 'threadReplaced'].map(name => new Promise(done => system.on(name, done))))
+    await first.ask.add()
+    console.log(workers.length, ...await system.goAll(times(2, () => meet(gate, 2))))`
+  expect(await outputOf(2, '', body)).toBe('2 true true\n3')
+})
