@@ -1,5 +1,5 @@
 // `produce` on real threads: through a plain ref, and through a real server on the loopback address.
-import { thread } from '@troupe/actors'
+import { goroutine, type Sender, thread } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway, serve } from '@troupe/actors/http'
 import { expect, onTestFinished, test } from 'vitest'
@@ -46,4 +46,18 @@ test('system.close() makes a loop over a produced channel throw', async () => {
   const all = read(await ref.ask.answer('waits'))
   await system.close()
   expect((await all).at(-1)).toMatch(/ActorStopped|SystemClosed/)
+})
+
+const slowToEnd = goroutine(import.meta, 'slowToEnd', async (ctx, out: Sender<number>) => {
+  try {
+    for (;;) await out.send(1)
+  } finally {
+    await ctx.shield(() => ctx.sleep(200))
+  }
+})
+test('cancel() resolves if the system closes meanwhile', async () => {
+  const system = await createTestSystem({ threads: 0 })
+  const values = system.produce(slowToEnd)
+  await values.receive()
+  await expect(Promise.all([values.cancel(), system.close()])).resolves.toEqual([undefined, undefined])
 })

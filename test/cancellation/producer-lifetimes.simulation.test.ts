@@ -188,6 +188,16 @@ describe('when a service moves', () => {
     }, 17_000)
     expect(notes).toEqual([7, 'ran', 'again'])
   })
+  test('a stage that waits for a channel which the stage before has left open is logged', async () => {
+    const first = (ctx: GoContext): Promise<void> => ctx.sleep(60_000, { signal: ctx.signal })
+    await moved(
+      ctx => ctx.goAll([call(first), call((_, from: Channel<number>) => from.receive(), ctx.channel<number>())]),
+      31_000,
+    )
+    expect(notes.slice(0, 1)).toEqual([
+      expect.stringContaining('30 s after a move, and waits for a value from a channel'),
+    ])
+  })
   test('a shield that still waits after 30 s is logged once, and is not cut', async () => {
     await moved(
       ctx =>

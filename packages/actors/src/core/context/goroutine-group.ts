@@ -165,12 +165,16 @@ class GoroutineGroup implements WaitNode {
       (error: unknown) => {
         // If Troupe has stopped the group, as in a close, that is reported there.
         if (error instanceof ActorStopped && this.#isStoppedByTroupe) this.abandon(error)
-        else if (this.#isAskedToEnd && isCausedBy(error, WorkCut)) this.#endRequest ??= error as Error
+        else if (this.#isAskedToEnd && isCausedBy(error, WorkCut)) this.#onMemberMadeWay(error as Error)
         else if (isOfCancelledProducer(error)) this.#failLater(error)
         else this.#fail(error)
         onEnded()
       },
     )
+  }
+  #onMemberMadeWay(error: Error): void {
+    this.#endRequest ??= error
+    this.#anchor.extra!.run!.hasLostMember = true
   }
   get #isAskedToEnd(): boolean {
     return this.#endRequest !== undefined || this.#anchor.extra!.run!.isAskedToEnd

@@ -126,6 +126,7 @@ export class GoroutineRunner {
   isExplicit: boolean
   awaitsDescendants = false
   needsOvertime = false
+  hasLostMember = false
   /** Set for a goroutine of `produce`. It takes a request to end only from this stream. */
   output: Stream | undefined = undefined
   /** The channels of the producers that it has started, until they end undisturbed. */
@@ -394,7 +395,9 @@ export class GoroutineRunner {
     const core = threadOf(this.cell)
     // A leave, an upgrade and a limited request cut the goroutine, and report that.
     const isCutSoon = !core.phase.isStaying || core.cuts !== undefined || this.#cancelRequestLimit !== undefined
-    if (this.shields?.isOpen && this.stopped === undefined && !isCutSoon)
+    const mayBeStuck =
+      this.shields?.isOpen || (this.cell.parent?.present as Cell | undefined)?.extra?.run?.hasLostMember
+    if (mayBeStuck && this.stopped === undefined && !isCutSoon)
       reportStall(this.cell, () => core.describeWaitsOf(this.cell))
   }
   /** Passes a request on to a producer that this goroutine has started. Other code may need all of its values. */

@@ -106,15 +106,18 @@ export function askGoroutineToEnd(cell: Cell, why: string, reachesAll = false): 
 
 /** Each goroutine's stall is described once, as that searches the whole thread. */
 const stalled = new WeakSet<object>()
-/** Warns of a goroutine that a shield keeps from ending after a move. It is not cut, as its job may just be long. */
+/** Warns of a goroutine that a shield or its group keeps from ending after a move. It is not cut, as its job may just be long. */
 export function reportStall(cell: Cell, describeWaits: () => string): void {
   const { protocol } = cell.address
   if (stalled.has(protocol)) return
   stalled.add(protocol)
   const what = `the goroutine '${protocol.name}' of '${layersIn(ownerOf(cell).protocol).at(-1)!.name}' has not ended 30 s after a move`
   const advice =
-    'its next start waits for it. If it sends to a stage that has ended, let that stage read until its channel is closed'
-  threadOf(cell).stateChecks.warnOnce(cell, `${what}, and waits in a ctx.shield for ${describeWaits()}; ${advice}`)
+    'its next start waits for it. In a pipeline, each stage must close its channel when it ends, and the next must read until then'
+  threadOf(cell).stateChecks.warnOnce(
+    cell,
+    `${what}, and waits${cell.turn?.shields?.isOpen ? ' in a ctx.shield' : ''} for ${describeWaits()}; ${advice}`,
+  )
 }
 
 /** The errors of groups whose members have all been asked to end. A goroutine that throws one has left no job itself. */

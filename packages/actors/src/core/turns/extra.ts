@@ -119,6 +119,8 @@ interface Body {
   /** Passes a request that reaches all on to a goroutine below this one. */
   passRequestTo(goroutine: Address): void
   readonly isAskedToEnd: boolean
+  /** For the anchor of a group: true once a member has ended on request, so that others may wait for it in vain. */
+  hasLostMember: boolean
   /** Cuts the goroutine unless it obeys its request to end within the time that a move waits for work. */
   limitEndRequest(): void
   /** Cancels the code outside shields that is still running after the goroutine's function has ended. */
