@@ -55,15 +55,15 @@ export class Arena {
     this.bytes = new Uint8Array(memory)
     this.longWords = new BigInt64Array(memory)
     this.threads = threads
-    this.#slabBytes = memory.byteLength / SLABS
-    this.#slabShift = log2(this.#slabBytes)
+    this.#slabShift = log2(memory.byteLength / SLABS)
+    this.#slabBytes = 1 << this.#slabShift
   }
 
   /** Returns the address of at least `bytes` bytes with arbitrary content, or 0 if the arena is full. */
   allocate(bytes: number): number {
-    const sizeClass = log2(Math.max(bytes, MIN_BLOCK_BYTES))
+    const sizeClass = 32 - Math.clz32((bytes - 1) | (MIN_BLOCK_BYTES - 1))
     const withRoom = this.#withRoom[sizeClass]!
-    if (withRoom.length === 0 && !this.#addSlab(2 ** sizeClass, withRoom)) return 0
+    if (withRoom.length === 0 && !this.#addSlab(1 << sizeClass, withRoom)) return 0
     const slab = withRoom[withRoom.length - 1]!
     // Without a free block, the used ones have no gaps between them.
     const address = slab.freeBlocks.pop() ?? (slab.index << this.#slabShift) + slab.usedBlocks * slab.blockBytes
@@ -72,7 +72,7 @@ export class Arena {
   }
   free(address: number): void {
     const slab = this.#slabs[address >> this.#slabShift]!
-    const withRoom = this.#withRoom[log2(slab.blockBytes)]!
+    const withRoom = this.#withRoom[31 - Math.clz32(slab.blockBytes)]!
     if (slab.usedBlocks-- * slab.blockBytes >= this.#slabBytes) withRoom.push(slab)
     slab.freeBlocks.push(address)
     // One empty slab stays, or a single value in transit would take and return a slab each time.

@@ -20,6 +20,9 @@ const SCRATCH_BYTES = 8 * 1024
 export class Scratch extends Encoded {
   /** True while `encode` runs, whose getters and codecs may send other values. */
   isInUse = false
+  /** What `encode` has found in the value: ends of channels; `shared` bytes, which only frames keep alive on their way. */
+  hasEnds = false
+  refersToShared = false
   readonly #own: Uint8Array
 
   constructor() {
@@ -54,14 +57,12 @@ export class Scratch extends Encoded {
     this.bytes = bytes
     this.start = start
     this.end = end
+    this.hasEnds = tag === PACKED_WITH_ENDS
+    this.refersToShared = tag >= PACKED && bytes[start] === SHARES
   }
   /** Lets go of the bytes of a large value. */
   clear(): void {
     this.bytes = this.#own
-  }
-  /** True if the value refers to `shared` bytes. Only frames keep those alive on their way. */
-  get refersToShared(): boolean {
-    return this.tag >= PACKED && this.bytes[this.start] === SHARES
   }
 
   /** Returns the value in a form that is valid until the scratch is used again. Runs no user code. */

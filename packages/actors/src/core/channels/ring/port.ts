@@ -18,7 +18,7 @@ import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
 import type { Scratch } from './encoding.ts'
-import type { Ring, RingOutcome } from './ring.ts'
+import type { Ring, RingOutcome, Takers } from './ring.ts'
 import type { RingHold, Rings } from './rings.ts'
 import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './seats.ts'
 
@@ -28,6 +28,7 @@ import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './s
  */
 const NAP_MS = 2
 const MIN_CAPACITY_FOR_NAPS = 16
+const MAX_UNCHECKED_OPERATIONS = 32
 /** The delay before a select that another channel has claimed is tried again. */
 const CLAIM_RETRY_MS = 1
 /** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
@@ -107,36 +108,34 @@ export class Port {
   offer(value: unknown, call: 'send' | 'trySend'): boolean {
     const core = this.#core
     const reserved = this.#reserved(this.#senders, call === 'trySend')
-    if (!this.#hasRoom(reserved, call)) return false
+    // As in Go, a waiting receiver makes a try succeed even if the buffer is full of values for other waiting receivers.
+    const takers = call === 'trySend' ? this.#seats : undefined
+    if (!this.#hasRoom(reserved, call, takers)) return false
     const scratch = this.#rings.outgoing
     if (value instanceof MovedBytes) {
       value.check()
       scratch.encode(core, value.bytes)
     } else if (typeof value !== 'object') scratch.encode(core, value)
     else refusingMoved(WHOLE_VALUE_ONLY, () => scratch.encode(core, value))
-    const outcome = this.#push(scratch, reserved, call)
+    const outcome = this.#push(scratch, reserved, takers)
     if (outcome !== 'ok') this.#dropEncoded(scratch)
     else if (value instanceof MovedBytes) value.discard()
     this.#afterPush(outcome)
     if (outcome === 'closed') throw closedError(this.#chan.id, call)
     return outcome === 'ok'
   }
-  #hasRoom(reserved: number, call: 'send' | 'trySend'): boolean {
-    const room = this.#isAttached() ? this.ring.room(reserved, this.#takersFor(call)) : 'blocked'
+  #hasRoom(reserved: number, call: 'send' | 'trySend', takers?: Takers): boolean {
+    const room = this.#chan.port === this ? this.ring.room(reserved, takers) : 'blocked'
     if (room === 'closed') throw closedError(this.#chan.id, call)
     if (room === 'sealed') this.#chan.leaveRing()
     return room === 'ok'
   }
-  /** As in Go, a waiting receiver makes a try succeed even if the buffer is full of values for other waiting receivers. */
-  #takersFor(call: 'send' | 'trySend'): Seats | undefined {
-    return call === 'trySend' ? this.#seats : undefined
-  }
-  #push(scratch: Scratch, reserved: number, call: 'send' | 'trySend' = 'send'): RingOutcome {
+  #push(scratch: Scratch, reserved: number, takers?: Takers): RingOutcome {
     // The value's getters and codecs may have used the channel.
-    if (!this.#isAttached() || scratch.refersToShared) return 'sealed'
-    const outcome = this.ring.push(scratch, reserved, this.#takersFor(call))
+    if (this.#chan.port !== this || scratch.refersToShared) return 'sealed'
+    const outcome = this.ring.push(scratch, reserved, takers)
     if (outcome !== 'ok') return outcome
-    this.#core.channels.entries.begin()
+    if (scratch.hasEnds) this.#core.channels.entries.begin()
     if (!this.hold.needsSweep) this.#rings.sweepLater(this.hold)
     this.#isFeeding = true
     return outcome
@@ -146,15 +145,15 @@ export class Port {
     this.#core.channels.entries.undo()
   }
   #afterPush(outcome: RingOutcome): void {
-    if (!this.#isAttached()) return
+    if (this.#chan.port !== this) return
     if (outcome === 'sealed') this.#chan.leaveRing()
-    else if (this.#seats.parkedThreads(RECEIVERS) > 0) this.#wake(this.#receivers, false)
+    else if (this.#seats.mayNeedWaking(RECEIVERS)) this.#wake(this.#receivers, false)
   }
 
   /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. */
   get(isTry: boolean): HeldValue {
     const reserved = this.#reserved(this.#receivers, isTry)
-    if (!this.#isAttached()) return NOTHING
+    if (this.#chan.port !== this) return NOTHING
     const scratch = this.#rings.incoming
     const outcome = this.ring.pop(scratch, reserved)
     if (outcome === 'sealed') this.#chan.leaveRing()
@@ -164,7 +163,7 @@ export class Port {
     let value = scratch.borrow(this.#core)
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)
-    if (this.#seats.parkedThreads(SENDERS) > 0) this.#wake(this.#senders, false)
+    if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
     if (checksPlacement && this.#isAttached()) this.#checkPlacement()
     return value
   }
@@ -400,6 +399,8 @@ export class Port {
       if (isNapping && 2 * available < this.#chan.capacity) {
         if (!this.#isOwing) this.#rings.owe(this)
         this.#isOwing = true
+        // Other threads fill or empty the buffer, too.
+        seats.putOff(seat, side, Math.min(MAX_UNCHECKED_OPERATIONS, (this.#chan.capacity - 2 * available) >> 2))
         if (seats.parkedThreads(side) === 1) return
         withNapping = false
         continue

@@ -89,6 +89,8 @@ export class Ring {
   #tailFlags = 0
   /** True if `room` has found that `#tail` may be filled. */
   #hasRoom = false
+  /** HEAD as last read. It counts only while this thread has blocks, for which `freeTaken` keeps it from going stale. */
+  #knownHead = 0
   #nextReceived = 0
   /** The blocks of this thread that may still be read: for each, the position after its value, and its address. */
   readonly #sent = new RingQueue<number>(0)
@@ -104,7 +106,7 @@ export class Ring {
   }
   /** A ring with fewer cells than its capacity asks to be sealed when they are full. Undefined if the arena is full. */
   static create(arena: Arena, capacity: number, minCells: number = capacity): Ring | undefined {
-    const size = 2 ** log2(minCells)
+    const size = 1 << log2(minCells)
     const address = arena.allocate(HEADER_BYTES)
     const cells = address && arena.allocate(8 * size)
     if (cells === 0) return void (address && arena.free(address))
@@ -121,12 +123,9 @@ export class Ring {
     this.#arena.free(this.address)
   }
 
-  #cellAt(position: number): number {
-    return this.#firstCell + ((position >> 1) & (this.#size - 1))
-  }
   /** Loads a position's cell into `halves`. Returns 0 if it is filled, more if it is not yet, and less if it is reused. */
   #load(position: number): number {
-    cell[0] = Atomics.load(this.#arena.longWords, this.#cellAt(position))
+    cell[0] = Atomics.load(this.#arena.longWords, this.#firstCell + ((position >> 1) & (this.#size - 1)))
     return (position + STEP - halves[STAMP]!) | 0
   }
   #head(): number {
@@ -144,8 +143,8 @@ export class Ring {
   #swapTail(stamp: number, content: number): boolean {
     halves[STAMP] = stamp
     halves[CONTENT] = content
-    const expected = this.#tailCell
-    return Atomics.compareExchange(this.#arena.longWords, this.#cellAt(this.#tail), expected, cell[0]!) === expected
+    const at = this.#firstCell + ((this.#tail >> 1) & (this.#size - 1))
+    return Atomics.compareExchange(this.#arena.longWords, at, this.#tailCell, cell[0]!) === this.#tailCell
   }
 
   // ── state ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -188,7 +187,11 @@ export class Ring {
   room(reserved: number, takers?: Takers): RingOutcome {
     this.#findTail()
     if (this.#tailFlags !== 0) return outcomeOf(this.#tailFlags, 'ok')
-    const head = this.#head()
+    // HEAD only grows, so an earlier reading that leaves room saves a load from the receivers' cache line.
+    const known = (this.#tail - this.#knownHead) >>> 1
+    this.#hasRoom = this.#sent.count > 0 && known + reserved < this.#capacity && known < this.#size
+    if (this.#hasRoom) return 'ok'
+    const head = (this.#knownHead = this.#head())
     this.#freeUpTo(head)
     const count = (this.#tail - head) >> 1
     const excess = count + reserved - this.#capacity
@@ -287,7 +290,7 @@ export class Ring {
 
   /** Frees the blocks whose values have been taken. Returns true if none is left. */
   freeTaken(): boolean {
-    if (Atomics.load(this.#words, this.#at + IS_EMPTIED) === 0) this.#freeUpTo(this.#head())
+    if (Atomics.load(this.#words, this.#at + IS_EMPTIED) === 0) this.#freeUpTo((this.#knownHead = this.#head()))
     else this.freeAll()
     return this.#sent.count === 0
   }

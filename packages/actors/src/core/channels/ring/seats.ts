@@ -64,6 +64,9 @@ export class Seats {
   readonly #words: Int32Array
   readonly #at: number
   readonly #maxSeats: number
+  /** By side: the seat that this thread has last found parked, and the operations until it may be due if it naps. */
+  readonly #lastParked = [0, 0]
+  readonly #untilDue = [0, 0]
 
   constructor(arena: Arena, address: number) {
     this.address = address
@@ -176,6 +179,19 @@ export class Seats {
   parkedThreads(side: Side): number {
     return Atomics.load(this.#words, this.#at + PARKED_THREADS + side)
   }
+  /** The quick check after each operation. False if no thread is parked, or only one that is woken or is far from due. */
+  mayNeedWaking(side: Side): boolean {
+    const parked = Atomics.load(this.#words, this.#at + PARKED_THREADS + side)
+    const seat = this.#lastParked[side]!
+    if (parked !== 1 || seat === 0) return parked > 0
+    const state = Atomics.load(this.#words, seat + STATE + side)
+    return state !== WOKEN && (state !== NAPPING || --this.#untilDue[side]! < 0)
+  }
+  /** Notes that this thread owes a wake-up to a seat that naps, and need not check it for so many operations. */
+  putOff(seat: number, side: Side, operations: number): void {
+    this.#lastParked[side] = seat
+    this.#untilDue[side] = operations
+  }
   isParked(seat: number, side: Side): boolean {
     return Atomics.load(this.#words, seat + STATE + side) !== IDLE
   }
@@ -208,12 +224,15 @@ export class Seats {
   /** Returns the seat with the earliest waiter, among those that have yet to be woken, or -1. */
   nextToWake(side: Side, now: number, withNapping: boolean, withOwn: boolean): number {
     const words = this.#words
-    let [next, earliest] = [-1, 0]
+    let next = -1
+    let earliest = 0
+    this.#untilDue[side] = 0
     this.wokenThreads = 0
     this.overdueAt = Infinity
     for (let seat = this.#at + HEADER_WORDS, end = this.#end(); seat < end; seat += SEAT_WORDS) {
       const state = Atomics.load(words, seat + STATE + side)
       if (state === IDLE || (state === NAPPING && !withNapping) || (seat === this.own && !withOwn)) continue
+      this.#lastParked[side] = seat
       if (state === WOKEN && seat !== this.own) {
         const leftMs = OVERDUE_AFTER_MS - this.#msSince(seat + WOKEN_AT + side, now)
         if (leftMs > 0) this.wokenThreads++
