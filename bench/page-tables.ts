@@ -46,7 +46,6 @@ export const TABLES: Readonly<Record<string, Table>> = {
     columns: {
       troupe,
       'troupe, threads: 2': '`threads: 2`',
-      'troupe, prefetch': '`threads: 2`, `prefetch`',
       'troupe, batches': '`threads: 2`, batches',
       'one thread': 'one thread',
       postMessage: '`postMessage`, batches',

@@ -43,12 +43,6 @@ export const produce = goroutine(import.meta, 'produce', async (_ctx, to: Sender
   for (let n = 0; n < count; n++) await to.send(1)
 })
 
-export const consumeAhead = goroutine(import.meta, 'consume ahead', async (_ctx, from: Receiver<number>) => {
-  let sum = 0
-  for await (const n of from.values({ prefetch: 64 })) sum += n
-  return sum
-})
-
 export const consume = goroutine(import.meta, 'consume', async (_ctx, from: Receiver<number>) => {
   let sum = 0
   for await (const n of from) sum += n

@@ -5,7 +5,7 @@ import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { postgresUrl } from '../peers/postgres.ts'
 import { limitedRun } from '../peers/troupe-jobs.actors.ts'
-import { consume, consumeAhead, counter, dictionary, increment, once, parent, produce } from './actors.ts'
+import { consume, counter, dictionary, increment, once, parent, produce } from './actors.ts'
 
 type Pass = () => Promise<unknown>
 
@@ -116,7 +116,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     countsFrames: true,
     prepare: system => async () => {
       const { sender, receiver } = system.channel<number>({ capacity: 1024 })
-      const sums = [1, 2].map(n => system.go(consumeAhead(receiver), { on: thread(n) }).done)
+      const sums = [1, 2].map(n => system.go(consume(receiver), { on: thread(n) }).done)
       await system.go(produce(sender, 40_000), { on: thread(0) }).done
       sender.close()
       if ((await sums[0]!) + (await sums[1]!) !== 40_000) throw new Error('the channel has lost values')

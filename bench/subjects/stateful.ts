@@ -36,7 +36,7 @@ export const stateful: Subject = {
   works: [
     {
       id: 'stateful-pipeline',
-      contenders: [OURS, 'troupe, threads: 2', 'troupe, prefetch', 'troupe, batches', 'one thread', 'postMessage'],
+      contenders: [OURS, 'troupe, threads: 2', 'troupe, batches', 'one thread', 'postMessage'],
       figures: [
         figure('ms', '400,000 records', 'ms', within(1, 'one thread')),
         figure('cpuMs', '400,000 records, processor time', 'ms'),

@@ -19,7 +19,7 @@ import { NODES, scatter, type Settings, SETTINGS_VARIABLE, type Usage } from '..
 import { add, digest, logLine, parse, type Totals } from '../programs/stateful/pipeline.work.ts'
 import { FOLDER_VARIABLE } from './programs.ts'
 
-interface Contender extends Pick<Settings, 'peerFolder' | 'system' | 'receive' | 'calls'> {
+interface Contender extends Pick<Settings, 'peerFolder' | 'system' | 'calls'> {
   /** The second part of the names of its files. */
   readonly tool: string
   /** Starts the server that the tool needs, and resolves with its port. */
@@ -33,7 +33,6 @@ const CONTENDERS: Readonly<Record<string, Contender>> = {
   troupe: { tool: 'troupe' },
   'troupe, threads: 0': { tool: 'troupe', system: { threads: 0 } },
   'troupe, threads: 2': { tool: 'troupe', system: { threads: 2 } },
-  'troupe, prefetch': { tool: 'troupe', system: { threads: 2 }, receive: { prefetch: 128 } },
   'troupe, batches': { tool: 'troupe-batches' },
   'troupe, HTTP calls': { tool: 'troupe', calls: 'http' },
   'one thread': { tool: 'single' },

@@ -13,7 +13,6 @@ export interface Settings {
   /** The folder in which the other tool is installed. */
   readonly peerFolder?: string
   readonly system?: { readonly threads: number }
-  readonly receive?: { readonly prefetch: number }
   readonly calls?: 'http'
 }
 export interface Usage {

@@ -8,7 +8,7 @@ export const reader = goroutine(import.meta, 'reader', async (_ctx, file: string
   to.close()
 })
 export const parser = goroutine(import.meta, 'parser', async (_ctx, from: Receiver<string>, to: Sender<Hit>) => {
-  for await (const line of from.values(settings.receive)) await to.send(parse(line))
+  for await (const line of from) await to.send(parse(line))
 })
 
 const system = await createSystem(settings.system)
