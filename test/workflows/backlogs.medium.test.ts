@@ -1,5 +1,5 @@
 // Queues with more jobs than an inbox reads at once, or a limiter keeps in memory.
-import { deleteRuns, queueOf } from '@troupe/actors/persistent'
+import { deleteRuns, queueOf, RetryAfter } from '@troupe/actors/persistent'
 import { simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
@@ -87,6 +87,37 @@ test.for([1, 2])('a rate holds between clocks that differ, also when a node leav
       await cluster.leave('b')
       for (const run of runs) await run.ask.result()
       expect(gauge.densest(1_999)).toBe(5)
+    },
+    { nodes: 2 },
+  ),
+)
+
+test.for([2_500, -2_500])('pausesQueue lasts as long as asked, if clocks differ by %i ms', skew =>
+  simulateNodes(
+    1,
+    async cluster => {
+      reset()
+      const [home, other] = [cluster.system('a'), cluster.system('b')]
+      const starts: number[] = []
+      deployed.limit = { concurrency: 1 }
+      deployed.job = ctx =>
+        ctx.step(
+          'call',
+          () => {
+            starts.push(home.now())
+            throw new RetryAfter(2_000, { pausesQueue: true })
+          },
+          { attempts: 1 },
+        )
+      other.jumpClock(skew)
+      for (const system of [home, other]) logsOf(system)
+      const [jobs] = await Promise.all([home, other].map(system => system.spawn(sharded(job, { shards: 8 }))))
+      // the shards spread over both nodes
+      await home.sleep(20_000)
+      for (let n = 0; n < 10; n++) await jobs!.at(`k${n}`).ask.start()
+      await home.sleep(30_000)
+      const pauses = starts.slice(1).map((at, n) => Math.floor((at - starts[n]!) / 500) * 500)
+      expect(pauses).toEqual(Array(9).fill(2_000))
     },
     { nodes: 2 },
   ),

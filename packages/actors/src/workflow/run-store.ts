@@ -194,7 +194,7 @@ export class RunStore {
   holdQueue({ limiter, ticket }: Permit, until: number): void {
     // the release must not overtake this
     this.offers.answer(ticket, 'taken')
-    this.#report(limiter, { kind: 'hold', until })
+    this.#report(limiter, { kind: 'hold', until, ms: until - this.now(), ...this.clocked })
   }
 
   /** False if the run has certainly given up the permit with this ticket. */

@@ -72,7 +72,7 @@ export interface Acquire {
   readonly isStale?: true
 }
 
-/** What runs send. `clock` is the node that has timed a start. It is absent outside a cluster, and from an older release. */
+/** What runs send. `clock` is the node that has timed a start or a hold. It is absent outside a cluster, and from an older release. */
 export type LimiterRequest = { readonly clock?: string } & (
   | Acquire
   /** `ignoresRepeats`: a second grant of this ticket would do no harm. */
@@ -81,7 +81,8 @@ export type LimiterRequest = { readonly clock?: string } & (
   | { readonly kind: 'release'; readonly ticket: string; readonly startedAt?: number }
   /** The answer to a review: the code has other numbers. */
   | { readonly kind: 'revise'; readonly settings: LimitSettings; readonly at: number }
-  | { readonly kind: 'hold'; readonly until: number }
+  /** `ms` is the time that was left then. An older release leaves it out. */
+  | { readonly kind: 'hold'; readonly until: number; readonly ms?: number }
 )
 
 /** What a limiter tells itself about an offer that has not been taken. */

@@ -25,7 +25,7 @@ const CHECK_HOLDERS_EVERY_MS = 300_000
 const WAKE_EVERY_MS = 60_000
 /** How soon a limiter wakes to repeat the offers that a crash has cut off. */
 const REPEAT_OFFERS_AFTER_MS = 1_000
-/** How far the clock of a limiter's new node may be ahead of its last one's, without lifting the rate. */
+/** How far a limiter's clock may be ahead of another node's, without lifting the rate or shortening a hold. */
 const MAX_CLOCK_LEAD_MS = 10_000
 /** How long a limiter without work is kept before it is deleted. */
 const IDLE_RETENTION_MS = 60_000
@@ -74,8 +74,12 @@ export class Limiter {
         return this.#release(request.ticket, request.startedAt === undefined ? undefined : timeOf(request.startedAt))
       case 'revise':
         return void Object.assign(state, { settings: request.settings, setAt: request.at })
-      case 'hold':
-        state.heldUntil = Math.max(state.heldUntil ?? 0, request.until)
+      case 'hold': {
+        const { until, ms = 0, clock } = request
+        // the stored request may come long after its copy, which adds at most MAX_CLOCK_LEAD_MS to the pause
+        const end = isOwnClock || clock === undefined ? until : Math.min(now + ms, until + MAX_CLOCK_LEAD_MS)
+        state.heldUntil = Math.max(state.heldUntil ?? 0, end)
+      }
     }
   }
 
