@@ -1,5 +1,5 @@
 // What the operator is told, and what stays untouched, in the situations of docs/operate/machines.md.
-import { behavior, type ReplicaProgress } from '@troupe/actors'
+import { type AnyBehavior, behavior, type ReplicaProgress } from '@troupe/actors'
 import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
@@ -17,6 +17,7 @@ const tally = behavior(import.meta, {
   state: () => ({ count: 0 }),
   handlers: { add: ctx => ++ctx.state.count },
 })
+const order = behavior(import.meta, { name: 'order', state: () => ({}), handlers: {} })
 const KEYS = ['k0', 'k1', 'k2', 'k3']
 
 /** Three nodes whose keys have been written once, and sleep. */
@@ -402,4 +403,50 @@ test('a decommission that removes the leaders of a group and of keys delays no c
     })
     const moved = s.on('c').decommission('a')
     await Promise.all([moved.then(() => (isMoving = false)), ...callers])
+  }))
+
+test('a deletion spares a group whose name continues its own, and takes keys that have a slash', () =>
+  withKeys(async s => {
+    const archive = await s.on('a').spawn(sharded(replicated(tally), { name: 'tally/archive', shards: 1 }))
+    await Promise.all([archive.at('k').ask.add(), s.add('a', ['eu/k'])])
+    expect(await s.on('b').deleteReplicated('tally/eu')).toEqual({ deleted: 0 })
+    expect(await s.on('b').deleteReplicated('tally')).toEqual({ deleted: 5 })
+    expect([await s.stored('abc'), await archive.at('k').ask.add()]).toEqual([[1, 1, 1], 2])
+  }))
+
+test('a deletion refuses a name that covers keys of two behaviors, which an earlier release has stored', () =>
+  withKeys(async s => {
+    const a = s.on('a')
+    // without `key`, the group does not record its owner
+    const asOfOld = async (wrapped: AnyBehavior, name: string) => {
+      await a.spawn(wrapped, undefined, { name })
+      const registries = await Promise.all(['a', 'b', 'c'].map(node => nodeReplicasOf(a, node)))
+      for (const registry of registries)
+        for (const one of await registry.ask.running(name))
+          await registry.ask.begins({ ...one, seat: { ...one.seat, options: { isKeyed: true } } })
+    }
+    await asOfOld(replicated(tally), 'shop/tallies/k')
+    await asOfOld(replicated(order), 'shop/orders/k')
+    await expect(a.deleteReplicated('shop')).rejects.toThrow(/'shop\/tallies\/k' of 'tally'.*'shop\/orders\/k'/)
+    expect(await a.deleteReplicated('shop/tallies')).toEqual({ deleted: 1 })
+    expect(await s.stored('abc')).toEqual([5, 5, 5])
+  }))
+
+test('a deletion refuses if only an absent node can have the group', () =>
+  withKeys(
+    async s => {
+      await s.kill('a')
+      await expect(s.on('b').deleteReplicated('tally')).rejects.toThrow('may be on nodes that are not up (a)')
+      await s.start('a')
+      expect(await s.on('b').deleteReplicated('tally')).toEqual({ deleted: 4 })
+    },
+    { replicas: 1 },
+  ))
+
+test('an aborted decommission rejects with the reason of its signal', () =>
+  withKeys(async s => {
+    await s.start('d')
+    const [controller, reason] = [new AbortController(), new Error('enough')]
+    const options = { signal: controller.signal, onProgress: () => controller.abort(reason) }
+    await expect(s.on('a').decommission('b', options)).rejects.toBe(reason)
   }))

@@ -51,6 +51,7 @@ export async function openGroup(
   const options = {
     ...spec.options,
     ...(key !== undefined && { isKeyed: true as const }),
+    ...(key !== undefined && group.split('/').length > 2 && { owner: group.slice(0, -key.length - 1) }),
     ...(idle < Infinity && { idle }),
   }
   // a spawn waits for nodes that have yet to start, but the caller of a key needs a prompt answer

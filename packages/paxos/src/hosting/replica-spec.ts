@@ -21,6 +21,8 @@ export interface GroupOptions {
    * replicas restart only when they are called or have work to do.
    */
   readonly isKeyed?: true | undefined
+  /** For a key whose name has several slashes: its sharded group. Releases before 0.8 leave it out. */
+  readonly owner?: string | undefined
   /** For a key: after how many ms without a call it sleeps. The latest spawn sets it, so it can change. */
   readonly idle?: number | undefined
 }

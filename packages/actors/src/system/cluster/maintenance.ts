@@ -137,7 +137,10 @@ export class Maintenance implements NodeMaintenance {
     return this.#shutdown.untilClose(call, async () => {
       const hosts = this.#allHosts(call)
       this.#requireOfAll(call, 'nodeMaintenance', '0.7.0')
-      return await withChangeLock(this.#system, change, wait, () => work(hosts))
+      return await withChangeLock(this.#system, change, wait, () => work(hosts)).catch((error: unknown) => {
+        wait.signal?.throwIfAborted()
+        throw error
+      })
     })
   }
 

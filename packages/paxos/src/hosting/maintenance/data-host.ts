@@ -8,6 +8,7 @@ import { hasStore } from '../../disk/open-store.ts'
 import { GroupRefused } from '../group-errors.ts'
 import { describeHolders, hidingNodes } from '../placement/hidden-groups.ts'
 import { withoutNode } from '../storage/data-nodes.ts'
+import { belongsTo } from '../storage/deletions.ts'
 import { type By, Census, within } from './census.ts'
 import { deleteReplicated } from './delete-group.ts'
 import { NO_CENSUS, refreshHealth } from './monitor.ts'
@@ -58,15 +59,16 @@ async function acceptLoss(by: By, node: string): Promise<boolean> {
 
 async function keys(by: By, group: string): Promise<ReplicatedKey[]> {
   const { all: groups, disks } = await Census.take(by)
-  const prefix = `${group}/`
-  const found = groups.filter(({ name, latest, isEmpty }) => latest.isKeyed && name.startsWith(prefix) && !isEmpty)
+  const found = groups.filter(
+    ({ name, latest, isEmpty }) => latest.isKeyed && belongsTo(group, name, latest) && !isEmpty,
+  )
   const [smallest = 1] = [...new Set(found.map(({ voters }) => voters.length))].toSorted((a, b) => a - b)
   const holders = [...hidingNodes(disks)].flatMap(([node, replicas]) => (replicas >= smallest ? [node] : []))
   if (holders.length > 0)
     throw new GroupRefused(`${group}: some of its keys may be on ${describeHolders(disks, holders)}`)
   return found
     .map(({ name, latest, voters }) => ({
-      key: name.slice(prefix.length),
+      key: name.slice(group.length + 1),
       version: latest.version ?? 0,
       nodes: voters.map(({ node }) => node).toSorted(),
     }))

@@ -4,9 +4,11 @@
 import { clock } from '@troupe/actors/hosting'
 import { GroupRefused } from '../group-errors.ts'
 import { nodeReplicasOf } from '../node-replicas.ts'
+import { describeHolders, hidingNodes } from '../placement/hidden-groups.ts'
 import { belongsTo, type Deletion, latestGeneration } from '../storage/deletions.ts'
 import { askStore } from '../storage/store-queries.ts'
 import { type By, Census, ignoreNodeFailure, pause } from './census.ts'
+import type { GroupSafety } from './group-safety.ts'
 import { refreshHealth } from './monitor.ts'
 
 const TIMEOUT_MS = 60_000
@@ -15,7 +17,8 @@ const RETRY_DELAY_MS = 200
 /** Returns how many groups and keys were deleted. A key that a call creates meanwhile may stay. */
 export async function deleteReplicated(by: By, group: string): Promise<number> {
   let census = await Census.take(by)
-  const found = census.all.filter(({ name, latest }) => belongsTo(group, name, latest.isKeyed))
+  const found = census.all.filter(({ name, latest }) => belongsTo(group, name, latest))
+  checkFound(census, group, found)
   const founders = new Set(found.map(({ latest }) => latest.founder))
   const deletion: Deletion = [group, latestGeneration(census.disks.deletions) + 1]
   const isDone = ({ all, answered }: Census): boolean =>
@@ -35,4 +38,15 @@ export async function deleteReplicated(by: By, group: string): Promise<number> {
   }
   await refreshHealth(by, census)
   return found.length
+}
+/** Throws if the group may be out of sight, or if `found` may include the keys of another one. */
+function checkFound({ disks }: Census, group: string, found: readonly GroupSafety[]): void {
+  const holders = [...hidingNodes(disks).keys()]
+  if (found.length === 0 && holders.length > 0)
+    throw new GroupRefused(`${group}: nothing was deleted, as it may be on ${describeHolders(disks, holders)}`)
+  const examples = new Map(found.flatMap(({ name, latest }) => (latest.behavior ? [[latest.behavior, name]] : [])))
+  const isUnclear = found.some(({ name, latest }) => latest.owner === undefined && name.includes('/', group.length + 1))
+  if (!isUnclear || examples.size < 2) return
+  const covered = [...examples].map(([behavior, name]) => `'${name}' of '${behavior}'`).join(', and ')
+  throw new GroupRefused(`${group}: nothing was deleted, as it covers ${covered}: give the full name of one group`)
 }

@@ -106,13 +106,12 @@ export function describeGroups(groups: readonly GroupSafety[]): string {
 export function commonName(groups: readonly GroupSafety[]): string {
   const parent = (name: string): string => name.slice(0, Math.max(0, name.lastIndexOf('/')))
   let name = groups[0]!.latest.isKeyed ? parent(groups[0]!.name) : groups[0]!.name
-  for (const group of groups)
-    while (name !== '' && !belongsTo(name, group.name, group.latest.isKeyed)) name = parent(name)
+  for (const group of groups) while (name !== '' && !belongsTo(name, group.name, group.latest)) name = parent(name)
   return name
 }
 /** Sorts groups into those that one deletion covers. */
 export function byOwner(groups: readonly GroupSafety[]): GroupSafety[][] {
   const ownerOf = ({ name, latest }: GroupSafety): string =>
-    JSON.stringify([latest.behavior, latest.isKeyed, latest.isKeyed ? name.split('/')[0] : name])
+    JSON.stringify([latest.behavior, latest.isKeyed, latest.owner ?? (latest.isKeyed ? name.split('/')[0] : name)])
   return [...Map.groupBy(groups, ownerOf).values()]
 }

@@ -12,14 +12,17 @@ import { forgetReplica } from './stored-values.ts'
 /** A deleted group with its keys. Generations count the deletions of the cluster. Stored, so the order is fixed. */
 export type Deletion = readonly [group: string, generation: number]
 
+type Ownership = { readonly isKeyed?: boolean | undefined; readonly owner?: string | undefined }
+
 const DELETIONS_NAME = 'deleted groups'
 
 /** True if the group `name` is `group` itself, or one of its keys. */
-export function belongsTo(group: string, name: string, isKeyed: boolean): boolean {
+export function belongsTo(group: string, name: string, { isKeyed, owner }: Ownership): boolean {
+  if (owner !== undefined) return owner === group
   return isKeyed ? name.startsWith(`${group}/`) : name === group
 }
 export function isDeleted(deletions: readonly Deletion[], { group, options, generation = 0 }: ReplicaSpec): boolean {
-  return deletions.some(([name, at]) => generation < at && belongsTo(name, group, options.isKeyed === true))
+  return deletions.some(([name, at]) => generation < at && belongsTo(name, group, options))
 }
 export const latestGeneration = (deletions: readonly Deletion[]): number =>
   Math.max(0, ...deletions.map(([, generation]) => generation))

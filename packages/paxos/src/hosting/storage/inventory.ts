@@ -35,6 +35,7 @@ export interface ListedReplica extends VoterView {
   readonly bytes: number
   readonly isDurable: boolean
   readonly isKeyed: boolean
+  readonly owner?: string | undefined
   /** The name and version of the behavior, unless an older release has stored the replica without them. */
   readonly behavior: string | undefined
   readonly version: number | undefined
@@ -92,6 +93,7 @@ export function listed(
     ...view,
     ...{ group, member, founder: founders[0]!, quorum: Math.max(prepare, accept), last, decided, bytes },
     ...{ isWhole: view.isWhole && !isCopy, isDurable, isKeyed: options.isKeyed === true, behavior, version, nodes },
+    ...(options.owner !== undefined && { owner: options.owner }),
   }
 }
 

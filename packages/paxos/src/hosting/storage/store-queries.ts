@@ -105,7 +105,7 @@ export async function answerQuery(
     case 'stop':
       return await stopReplicas(
         registryState,
-        spec => !spec.isDurable && belongsTo(query.group, spec.group, spec.options.isKeyed === true),
+        spec => !spec.isDurable && belongsTo(query.group, spec.group, spec.options),
       )
     case 'data nodes':
       return await updateNodeData(by, registryState, query)
