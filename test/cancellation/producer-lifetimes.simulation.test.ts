@@ -175,6 +175,46 @@ describe('when a service moves', () => {
     }, 1_000)
     expect(notes).toEqual(['ran', 'again'])
   })
+  test('a loop that starts a job for each returned token gives up at its signal', async () => {
+    const work = (ctx: GoContext, tokens: Channel<number>): Promise<void> =>
+      ctx.shield(() => ctx.sleep(70).then(() => tokens.send(1)))
+    await moved(async ctx => {
+      const tokens = ctx.channel<number>({ capacity: 3 })
+      while (tokens.trySend(1));
+      for await (const _ of tokens.values({ signal: ctx.signal })) ctx.go(call(work, tokens))
+    }, 1_000)
+    expect(notes).toEqual(['ran', 'again'])
+  })
+  test('a later stage that waits for tokens starts a job for each value', async () => {
+    const source = async (_ctx: GoContext, out: Sender<number>): Promise<void> => {
+      for (const n of [1, 2, 3, 4]) await out.send(n)
+    }
+    const work = (ctx: GoContext, tokens: Channel<number>): Promise<void> =>
+      ctx.shield(() => ctx.sleep(1_000).then(() => tokens.send(1)))
+    await moved(async ctx => {
+      const tokens = ctx.channel<number>({ capacity: 1 })
+      await tokens.send(1)
+      const values = ctx.produce<number>(out => call(source, out), { capacity: 4 })
+      for await (const n of values.values({ signal: ctx.signal })) {
+        await tokens.receive({ signal: ctx.signal })
+        ctx.go(call(work, tokens))
+        note(n)
+      }
+    }, 5_000)
+    expect(notes).toEqual([1, 2, 3, 4, 'ran', 'again'])
+  })
+  test('stages that feed each other give up after 2 s', async () => {
+    const pass = async (ctx: GoContext, [from, to]: Channel<number>[]): Promise<void> => {
+      for await (const n of from!.values({ signal: ctx.signal }))
+        await ctx.shield(() => ctx.sleep(50).then(() => to!.send(n)))
+    }
+    await moved(async ctx => {
+      const [pages, links] = [ctx.channel<number>({ capacity: 8 }), ctx.channel<number>({ capacity: 8 })]
+      await pages.send(1)
+      await ctx.goAll([call(pass, [pages, links]), call(pass, [links, pages])])
+    }, 3_000)
+    expect(notes).toEqual(['ran', 'again'])
+  })
   test('stages with long shielded jobs lose none', async () => {
     type Stage = { from: Channel<number>; to?: Channel<number> | undefined }
     const stage = async (ctx: GoContext, { from, to }: Stage): Promise<void> => {
@@ -216,6 +256,23 @@ describe('when a service moves', () => {
     ])
   })
 })
+
+test("a job's stages do not take a part of their input for all of it when the job moves", () =>
+  staged(async sim => {
+    const ones = async (ctx: GoContext, out: Sender<number>): Promise<void> => {
+      for (let n = 0; n < 30 && !ctx.signal.aborted; n++) await ctx.sleep(10).then(() => out.send(1))
+    }
+    const count = async (_ctx: GoContext, { from, out }: Ends): Promise<void> =>
+      out.send((await Array.fromAsync(from)).length)
+    const job = codeOf(async ctx => {
+      const from = ctx.produce<number>(out => call(ones, out))
+      note((await ctx.produce<number>(out => call(count, { from, out })).receive({ signal: ctx.signal })).value)
+    })
+    const ref = await sim.spawn(owner, [[job, { kind: 'job' }]], { on: node('b') })
+    await sim.sleep(100)
+    await ref.move(node('a')).then(() => sim.sleep(2_000))
+    expect([notes, reports]).toEqual([[30], []])
+  }))
 
 test('a service that moves takes no more jobs from a channel that a goroutine outside its run has made', () =>
   staged(async sim => {

@@ -12,7 +12,7 @@ type State = { writes: Channel<Write>; options: { kind?: 'service'; restart?: tr
 
 async function writeAll(ctx: GoContext, writes: Channel<Write>): Promise<void> {
   for await (const { line, reply } of writes.values({ signal: ctx.signal })) {
-    await ctx.shield(() => ctx.sleep(100).then(() => note(line)))
+    await ctx.shield(() => ctx.sleep(line === 'long' ? 7_000 : 100).then(() => note(line)))
     reply?.resolve()
   }
 }
@@ -28,6 +28,7 @@ const definition = {
     },
     enqueue: (ctx: Context<State>, line: string) => ctx.state.writes.send({ line }),
     status: () => 'up',
+    watch: (ctx: Context<State>) => ctx.later<void>(),
   },
 }
 const archive = behavior(import.meta, { ...definition, name: 'archive' })
@@ -101,8 +102,32 @@ describe.for([0, 1])('with %i nodes', nodes => {
       expect(notes.length).toBeLessThan(6)
     }))
 
+  test('a long poll that nothing waits for lets the service take no further job', () =>
+    staged(async sim => {
+      const target = await spawnArchive(sim)
+      target
+        .with({ deadline: 60_000 })
+        .ask.watch()
+        .catch(() => {})
+      for (const line of ['long', 'long']) await target.ask.enqueue(line)
+      await sim.sleep(1_000)
+      expect([await sigterm(sim), notes]).toEqual([0, ['long']])
+    }))
+  test('a recalled service gets most of the remaining time for its last job', () =>
+    staged(async sim => {
+      const target = await spawnArchive(sim)
+      const job = codeOf((ctx, to: Ref<typeof archive>) => ctx.sleep(7_000).then(() => to.ask.enqueue('long')))
+      await sim.spawn(owner, [[job, { kind: 'job' }, target]])
+      expect([await sigterm(sim), notes]).toEqual([0, ['long']])
+    }))
+
+  const shielding = (ctx: GoContext): Promise<void> => ctx.shield(() => ctx.sleep(10_000)).then(() => ctx.sleep(60_000))
   test.for<[string, (sim: Simulation) => Promise<unknown>]>([
     ['a job', sim => sim.spawn(owner, [[codeOf(ctx => ctx.sleep(3_600_000)), { kind: 'job' }]], { on: thread(1) })],
+    [
+      "a job by stopping its group's member",
+      sim => sim.spawn(owner, [[codeOf(ctx => ctx.goAll([call(shielding)])), { kind: 'job' }]]),
+    ],
     [
       'a shield',
       async sim =>

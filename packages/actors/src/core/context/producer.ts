@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - The channel closes without an error only if the producer has returned or run dry, and was not stopped before.
+//   A job's producer must not have been asked to end either, as the job would be complete with a part of the values.
 // - A producer is stopped when the last goroutine with its receiver ends, unless other code has been given that.
 // - A request to end reaches a producer only through its channel, and only while the receiver is private.
 // - The producer's thread ends the channel, so the end follows the values. The starter's thread reports a producer that
@@ -9,7 +10,7 @@
 import { body, checkOptionKeys } from '../behaviors/definition.ts'
 import type { Chan, ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
-import { STAGE_LIMIT_MS } from '../channels/select/draining.ts'
+import { runOf, STAGE_LIMIT_MS } from '../channels/select/draining.ts'
 import { cancelProducer, producerEnded } from '../channels/stream.ts'
 import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
@@ -63,6 +64,8 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   const [stream, sender] = [chan.ensureStream(), new Sender(chan, by.cell)]
   const starter = by.cell?.extra?.run as GoroutineRunner | undefined
   stream.tieToThisThread(true)
+  if (starter && (starter.output?.status.isOfJob || runOf(starter.cell).extra!.run!.supervised?.kind === 'job'))
+    stream.report({ isOfJob: true })
   stream.holders = { count: starter ? 1 : 0, isTied: starter !== undefined }
   const call = (what as (...args: unknown[]) => unknown)(...args, sender)
   if (!(call instanceof GoroutineCall)) throw new InvalidCall(USAGE)
@@ -155,8 +158,9 @@ export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {
     else if (error === undefined) stream.close()
     else stream.fail(error)
   }
+  const endedEarly = (): WorkCut => new WorkCut(`${cell.address.id} was asked to end with its job`, { ran: 'unknown' })
   void runner.ended.then(
-    () => end(runner.stopped),
+    () => end(runner.stopped ?? (stream.status.isOfJob && runner.isAskedToEnd ? endedEarly() : undefined)),
     (error: unknown) => end(reasonOf(threadOf(cell), cell.address, error)),
   )
   return true

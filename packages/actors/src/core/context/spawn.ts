@@ -46,6 +46,7 @@ import { GoroutineSupervisor } from './goroutine-supervisor.ts'
 import type { Chan } from '../channels/channel.ts'
 import { collectStreams } from '../channels/ends.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
+import { noteNewSender } from '../channels/select/draining.ts'
 import { followReader } from './producer.ts'
 import { DeferredStart, type Started } from './spare-thread.ts'
 import { reasonOf } from './task.ts'
@@ -219,6 +220,7 @@ export class Spawning {
       const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(this.#core, address, error))
       chan.hasRemoteProducer ||= runner === undefined
       void followProducer(chan, address, ended)
+      noteNewSender(by, chan)
     }
     if (started instanceof DeferredStart && !started.isPlaced)
       started.onPlaced = placed => this.#register(placed, request)
@@ -265,8 +267,8 @@ export class Spawning {
   #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): LoadedBehavior {
     const core = this.#core
     // A node that is leaving the cluster refuses spawns, except by actors that stay on it and serve until it has left.
-    // Its `stopping` hooks may also need services.
-    const isForHooks = call === 'go' && core.phase.isStopping && core.closeStages.recalls.isActive
+    // Its last jobs and `stopping` hooks may also need services.
+    const isForHooks = call === 'go' && core.closeStages.recalls.isActive
     if (core.phase.isStoppingAll || !(parent?.extra?.resident || isForHooks)) checkOpen(core, call)
     if (call === 'spawn') refuseGoroutine(call, behavior)
     if (typeof behavior !== 'object' || behavior === null || behavior[source] === undefined) {

@@ -20,6 +20,7 @@ import { beginStopping, requestStop, stopped } from './lifecycle.ts'
 import { RecalledServices } from './recalled-services.ts'
 import { withTimeout } from '../timeout.ts'
 import { stopAll } from './shutdown.ts'
+import { childrenOf } from './started-goroutines.ts'
 import type { SupervisionThread } from './thread.ts'
 
 /** After a shield has ended, its goroutine may open another to clean up. So the close checks at this interval. */
@@ -217,6 +218,8 @@ export class CloseStages {
     const due = (): Cell[] =>
       [...this.#shielded, ...(this.endsJobs ? [] : this.#jobs)].filter(cell => !this.recalls.isOnCall(cell))
     if (!this.endsJobs) void this.recalls.begin()
+    // A job whose children are stopped here ends with them, before the later report.
+    this.cutJobs(cell => childrenOf(cell).length > 0)
     for (let cells = due(); cells.length > 0 && platform.now() < until; cells = due()) {
       for (const cell of cells) {
         if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
@@ -229,9 +232,9 @@ export class CloseStages {
     }
   }
   /** Reports the jobs that have outlasted the stage `jobs`, as their goroutines are about to be stopped. */
-  cutJobs(): void {
+  cutJobs(isDue: (cell: Cell) => boolean = () => true): void {
     for (const cell of this.endsJobs ? this.#core.directory : [])
-      if (cell.extra?.run?.supervised !== undefined && cell.status === 'running' && !this.recalls.isOnCall(cell))
+      if (cell.extra?.run?.supervised && cell.status === 'running' && !this.recalls.isOnCall(cell) && isDue(cell))
         cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
   }
 

@@ -144,8 +144,8 @@ export class Close {
    */
   async finishJobs(movedUntil = Infinity, isLast = false): Promise<void> {
     const { platform } = this.#core
-    const { jobsMs, silenceMs } = this.#times
-    const until = platform.now() + jobsMs
+    const { jobsMs, lastJobsMs, silenceMs } = this.#times
+    const until = platform.now() + (isLast ? Math.max(jobsMs, lastJobsMs) : jobsMs)
     const givesUp: GivesUp = (_, waiting) => platform.now() > until || this.#areSilent(waiting, silenceMs)
     // A job may start another on a thread that has answered already.
     for (let hadJobs = this.#ending.finishesJobs; hadJobs && platform.now() < until;) {

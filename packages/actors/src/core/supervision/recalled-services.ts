@@ -20,6 +20,8 @@ const POLL_MS = 10
 const ACTORS_PER_MS_OF_PAUSE = 500
 /** A service that waits this long for a value has read all that it was sent, also from other threads. */
 const IDLE_MS = 50
+/** A deferred reply may be a long poll. So it recalls a service only if something else keeps the shutdown waiting this long. */
+const OWED_REPLY_MS = 500
 
 /** True if a handler or a hook of this process has sent on the channel during the shutdown. */
 export const isWanted = ({ stream }: Chan): boolean =>
@@ -29,7 +31,7 @@ export class RecalledServices {
   readonly #core: SupervisionThread
   /** The actors with supervised goroutines. Undefined while no service may be recalled. */
   #actors: Cell[] | undefined = undefined
-  readonly #checking = new Set<Cell>()
+  readonly #checking = new Map<Cell, object>()
 
   constructor(core: SupervisionThread) {
     this.#core = core
@@ -68,9 +70,11 @@ export class RecalledServices {
       waits?.has(({ kind }) => kind === undefined) === true
     if (actor.status !== 'running' || supervisor?.recall(isBlocked) !== true) return
     if (!owedReplies?.size || this.#checking.has(actor)) return
-    this.#checking.add(actor)
-    await forgetAnsweredAsks(actor)
-    this.#checking.delete(actor)
+    const check = {}
+    this.#checking.set(actor, check)
+    await this.#core.sleep(OWED_REPLY_MS)
+    if (this.isActive) await forgetAnsweredAsks(actor)
+    if (this.#checking.get(actor) !== check || !this.#checking.delete(actor)) return
     if (owedReplies.size > 0 && this.isActive && actor.status === 'running') supervisor.recall(true)
   }
 
@@ -93,6 +97,8 @@ export class RecalledServices {
       const empty = new Set<object | undefined>(idle.filter(({ sends }) => sends === false).map(({ chan }) => chan))
       const isRead = ({ extra }: Cell): boolean =>
         extra!.run!.supervised?.wantedInputs.every(chan => empty.has(chan)) ?? true
+      // A run that began right after the answer would get no time for its job.
+      if (cells.length === 0) this.#checking.clear()
       if (cells.every(isRead) || platform.now() >= until) return cells.length > 0
       earlier = waits
     }

@@ -38,6 +38,8 @@ export interface StageTimes {
   readonly jobsMs: number
   /** What recalled services get for reading the values that steps, jobs and hooks have sent them. */
   readonly callsMs: number
+  /** What they then get for their last jobs, if that is more than `jobsMs`. The hooks have ended by then. */
+  readonly lastJobsMs: number
   /** What the steps of workflows get, and how much longer their threads get for storing the runs. */
   readonly stepsMs: number
   readonly storingRunsMs: number
@@ -100,6 +102,7 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
     promisesMs: leftMs === Infinity ? workLimitOf(leftMs) : leftMs * 0.9,
     jobsMs: Math.max(workLimitOf(leftMs), isFirm ? MIN_JOBS_MS : CLOSE_GRACE_MS),
     callsMs: Math.min(MAX_CALLS_MS, totalMs / 4),
+    lastJobsMs: isFirm ? leftMs - stepsReserveMs : 0,
     stepsMs: isFirm ? leftMs - stepsReserveMs : STALL_TIMEOUT_MS,
     storingRunsMs: stepsReserveMs / 2,
     silenceMs: Math.min(ANSWER_TIMEOUT_MS / 2, totalMs / 10),

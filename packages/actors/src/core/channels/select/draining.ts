@@ -4,6 +4,7 @@
 // Invariants:
 // - It takes nothing from a channel that outlasts the run: one from its arguments, or one that other code can send on.
 // - A producer is asked to end, and limits itself (core/context/producer.ts). Here, only a shield is awaited without limit.
+// - Stages that feed themselves never run dry, so they give up.
 import { backoffMs } from '../../../client/backoff.ts'
 import { isCausedBy, WorkCut } from '../../errors.ts'
 import type { Cell } from '../../turns/cell.ts'
@@ -19,12 +20,20 @@ const POLL = '\0poll'
 interface Draining {
   readonly since: number
   /** When the goroutine has last begun to receive, and from which channels. */
-  receivedAt: number
-  inputs: Chan[]
+  readonly receivedAt: number
+  readonly inputs: Chan[]
   /** By channel: how many more values it takes once no stage feeds that. A stage that ignores its signal never runs dry. */
   readonly allowances: Map<Chan, number>
+  /** All channels that it has drained, with whether it has then given each to a new goroutine, as with a semaphore. */
+  readonly isFedBack: Map<Chan, boolean>
 }
 const drainings = new WeakMap<Cell, Draining>()
+
+/** Notes that `starter` has started a goroutine that can send on the channel. */
+export function noteNewSender(starter: Cell | undefined, chan: Chan): void {
+  const isFedBack = starter && drainings.get(starter)?.isFedBack
+  if (isFedBack?.has(chan) === true) isFedBack.set(chan, true)
+}
 
 /** True if the channel may connect the stages of the reader's run: `produce` has made it, or that run on this thread. */
 export function mayConnectStages({ stream, creator }: Chan, reader: Cell | undefined): boolean {
@@ -32,7 +41,8 @@ export function mayConnectStages({ stream, creator }: Chan, reader: Cell | undef
   const maker = creator?.present as Cell | undefined
   return stream?.isProduced === true || (maker !== undefined && runOf(maker) === runOf(reader))
 }
-function runOf(cell: Cell): Cell {
+/** Returns the outermost goroutine above this one, as far as they are on its thread. */
+export function runOf(cell: Cell): Cell {
   const parent = cell.parent?.present as Cell | undefined
   return cell.extra?.run !== undefined && parent?.extra?.run !== undefined ? runOf(parent) : cell
 }
@@ -53,8 +63,11 @@ export async function drain(
     Object.entries(cases).filter((entry): entry is [string, ChannelCase] => receivesFromStage(entry[1])),
   )
   const now = owner.core.platform.now()
-  const draining = drainings.get(owner) ?? { since: now, receivedAt: now, inputs: [], allowances: new Map() }
-  drainings.set(owner, Object.assign(draining, { receivedAt: now, inputs: [...open.values()].map(({ chan }) => chan) }))
+  const earlier = drainings.get(owner) ?? { since: now, allowances: new Map(), isFedBack: new Map() }
+  const inputs = [...open.values()].map(({ chan }) => chan)
+  const draining = { ...earlier, receivedAt: now, inputs }
+  drainings.set(owner, draining)
+  for (const chan of inputs) if (!draining.isFedBack.has(chan)) draining.isFedBack.set(chan, false)
   let failure: Error | undefined
   for (let polls = 0; open.size > 0; polls++) {
     const states = Map.groupBy(open, ([, { chan }]) => stateOf(chan, owner, draining))
@@ -90,11 +103,23 @@ function stateOf(chan: Chan, owner: Cell, draining: Draining): 'unknown' | 'outs
     stream.askToEnd(true)
     return hasEnded(chan) ? 'ended' : 'fed'
   }
-  const { allowances, since } = draining
+  const { allowances, since, isFedBack } = draining
+  const isLate = chan.core.platform.now() >= since + STAGE_LIMIT_MS
+  if (isFedBack.values().every(Boolean) || (isLate && !hasEnded(chan) && isFedBy(chan, owner))) return 'outside'
   const allowance = allowances.get(chan) ?? chan.capacity + 1
   const isLast = !hasEnded(chan) && !isFed(chan, since, new Set([owner]))
   allowances.set(chan, isLast ? allowance - 1 : allowance)
   return hasEnded(chan) ? 'ended' : !isLast ? 'fed' : allowance > 0 ? 'last try' : 'outside'
+}
+
+/** True if `sender` can send on the channel, or on one that a draining stage passes on to it. */
+function isFedBy(chan: Chan, sender: Cell, seen = new Set<Chan>()): boolean {
+  seen.add(chan)
+  return [...(chan.feeders ?? [])].some(({ present }) => {
+    const { isFedBack, inputs = [] } = (present && drainings.get(present as Cell)) ?? {}
+    if (isFedBack?.has(chan) === true) return false
+    return present === sender || inputs.some(input => !seen.has(input) && isFedBy(input, sender, seen))
+  })
 }
 
 /** True if another goroutine may still send. Each has the whole channel, so one that drains it counts as no sender. */
