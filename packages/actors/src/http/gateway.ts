@@ -112,7 +112,7 @@ export class OpenGateway implements ObservedGateway {
   readonly #feedRoutes: FeedRoutes
   readonly #sockets: Sockets
   readonly #calls: Calls
-  readonly #middleware = new MiddlewareChecks()
+  readonly #middleware = new MiddlewareChecks(text => this.#log('warn', text, undefined))
   readonly #mounts = new MountedServers(() => this.#endStreams())
   /** The number of requests that have no response yet. */
   #running = 0

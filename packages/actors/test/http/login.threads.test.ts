@@ -18,7 +18,9 @@ async function createApi(options: GatewayOptions = {}) {
   onTestFinished(() => system.close())
   const room = await system.spawn(talk)
   const open = () => door(room, { reads: ['count', 'who', 'rows'], calls: ['say'], events: { said }, allow: anyone })
-  return { room, api: gateway(system, { talk: open(), admin: open() }, { base: '/api', ...options }) }
+  const logged: string[] = []
+  system.on('log', ({ text }) => logged.push(text))
+  return { room, logged, api: gateway(system, { talk: open(), admin: open() }, { base: '/api', ...options }) }
 }
 type Api = Awaited<ReturnType<typeof createApi>>['api']
 type Login = (header: (name: string) => unknown, path: string) => Promise<boolean>
@@ -153,4 +155,36 @@ test('a cookie that middleware renews comes with the handshake', async () => {
   const server = createServer((request, response) => api.node(request, response.setHeader('set-cookie', 'id=2')))
   const [response] = (await once(dial(await listen(server, api)), 'upgrade')) as [IncomingMessage]
   expect(response.headers['set-cookie']).toEqual(['id=2'])
+})
+
+test.each([200, 404, 500])('a server that answers upgrades with %i is told once to pass them on', async status => {
+  const { api, logged } = await createApi()
+  const server = createServer((_request, response) => response.writeHead(status).end())
+  const url = await listen(server, api)
+  await refusalOf(dial(url))
+  await refusalOf(dial(url))
+  expect(logged).toEqual([expect.stringMatching(`GET /api/all.feeds with ${status}.*api.node`)])
+})
+
+test('a login that turns a WebSocket away logs nothing', async () => {
+  const { api, logged } = await createApi()
+  const server = createServer((request, response) => {
+    if (request.headers.cookie === 'staff') api.node(request, response)
+    else response.writeHead(Number(request.headers.cookie)).end()
+  })
+  const url = await listen(server, api)
+  for (const cookie of ['302', '401', '403', '429']) await refusalOf(dial(url, { cookie }))
+  await connect(url, { cookie: 'staff' })
+  await refusalOf(dial(url, { cookie: '200' })) // a login page
+  expect(logged).toEqual([])
+})
+
+test('a call on a WebSocket passes middleware that needs a JSON body', async () => {
+  const { api } = await createApi()
+  const app = express().use(express.json(), (request, response, next) => {
+    if (request.method === 'POST' && request.body === undefined) response.sendStatus(400)
+    else next()
+  })
+  const request = await connect(await listen(createServer(app.use('/api', api.node)), api))
+  expect(await request(SAY)).toMatchObject({ event: 'reply' })
 })

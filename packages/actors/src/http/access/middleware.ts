@@ -18,6 +18,9 @@ const CHECK_HEADER = 'troupe-check'
 const CHECK_TIMEOUT_MS = 10_000
 /** The maximum number of paths and tokens for which one WebSocket remembers that they have passed. */
 const MAX_PASSED = 1_000
+/** The body of a call's copy: no arguments. Middleware may expect that a call has a JSON body. */
+const CALL_BODY = '[]'
+const CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(CALL_BODY.length) }
 
 /** A request that the middleware has let through. */
 export interface Passed {
@@ -34,6 +37,13 @@ export type MessageCheck = (authorization: string | undefined, callTarget?: stri
 export class MiddlewareChecks {
   /** The running checks by id, each with its copy once that has arrived. */
   readonly #running = new Map<string, Incoming | undefined>()
+  /** The methods for which a check has passed, or the log has said that none does. */
+  readonly #knownMethods = new Set<string>()
+  readonly #warn: (text: string) => void
+
+  constructor(warn: (text: string) => void) {
+    this.#warn = warn
+  }
 
   /** Answers the copy of a check. Returns undefined for any other request. */
   answer(incoming: Incoming): HttpAnswer | undefined {
@@ -52,12 +62,24 @@ export class MiddlewareChecks {
   ): Promise<Passed> {
     const id = randomUUID()
     const request = copyOf(upgrade, { ...upgrade.headers, ...more, [CHECK_HEADER]: id }, callTarget)
+    const { method = '', url } = request // middleware may change them
     this.#running.set(id, undefined)
     const response = await dispatch(server, request).catch(() => undefined)
     const incoming = this.#running.get(id)
     this.#running.delete(id)
-    if (response === undefined || incoming === undefined || response.statusCode >= 300)
-      throw refusalOf(response?.statusCode ?? 503)
+    if (response === undefined || incoming === undefined || response.statusCode >= 300) {
+      const status = response?.statusCode ?? 503
+      if (!isLoginRefusal(status) && !this.#knownMethods.has(method)) {
+        this.#knownMethods.add(method)
+        const refused = callTarget === undefined ? 'a WebSocket' : 'a call on a WebSocket'
+        this.#warn(
+          `${refused} was refused, as the server's request handlers answered ${method} ${url} with ${status}. Unless ` +
+            'that is your login, let them pass this request to api.node or api.fetch (reported once)',
+        )
+      }
+      throw refusalOf(status)
+    }
+    this.#knownMethods.add(method)
     return { incoming, cookies: [response.getHeader('set-cookie') ?? []].flat().map(String) }
   }
 
@@ -88,9 +110,9 @@ export class MiddlewareChecks {
   }
 }
 
-/** Builds a request without a body, on the real socket, from which middleware may read an address or a certificate. */
+/** Builds a request on the real socket, from which middleware may read an address or a certificate. */
 function copyOf(upgrade: IncomingMessage, given: IncomingHttpHeaders, callTarget: string | undefined): IncomingMessage {
-  const headers = { ...given, ...(callTarget !== undefined && { 'content-type': 'application/json' }) }
+  const headers = { ...given, ...(callTarget !== undefined && CALL_HEADERS) }
   const request = Object.assign(new IncomingMessage(upgrade.socket), {
     method: callTarget === undefined ? 'GET' : 'POST',
     url: callTarget ?? upgrade.url,
@@ -101,6 +123,7 @@ function copyOf(upgrade: IncomingMessage, given: IncomingHttpHeaders, callTarget
     rawHeaders: Object.entries(headers).flatMap(([name, value]) => [name, String(value)]),
     complete: true,
   })
+  if (callTarget !== undefined) request.push(CALL_BODY)
   request.push(null)
   return request
 }
@@ -123,6 +146,9 @@ async function dispatch(server: Server, request: IncomingMessage): Promise<Serve
     output.destroy()
   }
 }
+
+/** True for the statuses with which a login or a rate limit usually answers. Others may mean a missing route. */
+const isLoginRefusal = (status: number): boolean => (status >= 300 && status < 400) || [401, 403, 429].includes(status)
 
 function refusalOf(status: number): Denied {
   const detail = `the server has answered this request with ${status}`
