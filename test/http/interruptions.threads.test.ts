@@ -147,6 +147,34 @@ test.each(['plain', 'sharded', 'persistent'])(
   },
 )
 
+test.each([
+  { isRevoked: false, outcome: 'whole' },
+  { isRevoked: true, outcome: 'unauthorized' },
+])('the client repeats a dismissed upload, and identify decides again: %o', async ({ isRevoked, outcome }) => {
+  const system = await openSystem()
+  const ref = await system.spawn(desk)
+  let attempts = 0
+  const api = gateway(
+    system,
+    { desk: door(ref, { calls: ['add'], allow: user }) },
+    { identify: () => (isRevoked && attempts > 1 ? undefined : user('ann')) },
+  )
+  const remote = client<typeof api>('http://localhost', {
+    fetch: (url, init) =>
+      api.fetch(new Request(url, ++attempts > 1 ? init : { ...init, body: bodyOf(Infinity, 'cut') })),
+  })
+  const added = remote.desk.ask.add(new Blob(['file']), 'a')
+  await expect.poll(() => Reflect.get(api, 'waiting')).toBe(1)
+  api.dismiss(user, () => true)
+  expect(
+    await added.then(
+      () => 'whole',
+      (error: { code: string }) => error.code,
+    ),
+  ).toBe(outcome)
+  expect(await ref.ask.ran()).toEqual(isRevoked ? [] : ['a'])
+})
+
 test('a dismissal during identify ends the feed of its user, and of no other', async () => {
   const system = await openSystem()
   const identify = ({ headers }: Request) => {

@@ -13,6 +13,9 @@ test.for<[what: string, CallError, isMadeAgain: boolean]>([
   ['it was refused', failure('sold-out', 'no lamps', 'yes', 409), false],
   ['it came too often', failure('too-many-requests', 'wait', 'no', 429), true],
   ['this side of a split network lacks what was seen', failure('behind', 'later', 'no', 409), true],
+  ['its body stalled', failure('request-timeout', 'silent', 'no', 408), true],
+  ['its file was cut off', failure('interrupted', 'cut', 'unknown', 409), true],
+  ['a handler says that it was interrupted', failure('interrupted', 'lunch', 'yes', 409), false],
   ['a handler says that somebody is behind', failure('behind', 'run', 'yes', 409), false],
   ['a handler says that it came too often', failure('too-many-requests', 'wait', 'yes', 429), false],
 ])('made again where %s', ([, error, isMadeAgain]) => {

@@ -4,7 +4,7 @@
 // - All attempts share one Idempotency-Key, so a gateway that has run the call repeats its response.
 // - After an unanswered attempt, the next one carries `troupe-again`, the ms since the first attempt. If the call may
 //   have run and no record of it remains, it does not run again, and the caller gets `ran: 'unknown'`.
-// - Only calls that have not run, or got no response, are retried. Other errors go to the caller.
+// - Only calls that have not run, got no response, or whose file was cut off are retried.
 // - Only the first attempt may use a WebSocket, so a retry has the page's current cookies.
 // - While the server seems down, a probe precedes each attempt. So a call made during an outage runs once afterwards.
 import { Deadline } from './deadline.ts'
@@ -115,8 +115,10 @@ export function retryDelayOf(error: CallError, tries: number, jitter: number): n
   const { code, status, ran, retryAfter = 0 } = error
   if (status === 401 && tries === 0) return 0 // retry with fresh headers
   // `behind` means that the replica lags the client's session token; the token is then reset, so a retry can succeed
-  const isTransient = status === 503 || status === 429 || code === 'behind' || code === 'dismissed'
-  if (code !== 'unreachable' && !(ran === 'no' && isTransient)) return undefined
+  const isTransient = [408, 429, 503].includes(status) || code === 'behind' || code === 'dismissed'
+  // a gateway keeps no answer to an upload that has stalled or was dismissed
+  const wasCut = code === 'unreachable' || (code === 'interrupted' && ran === 'unknown')
+  if (!wasCut && !(ran === 'no' && isTransient)) return undefined
   const ms = backoffMs(BASE_RETRY_DELAY_MS, tries)
   return Math.max(retryAfter * 1_000, ms) + jitter * ms
 }
