@@ -7,12 +7,18 @@
 // - A start is deferred only while the spare thread is dormant. Whatever needs its address ends that at once.
 // - Watching threads that turn out to be idle takes at most a hundredth of the time, beyond a small allowance.
 import type { Address } from '../actors/address.ts'
+import type { SpareThreadControl } from '../platform.ts'
 import type { GoroutineSpread } from './goroutine-spread.ts'
 import type { ContextThread } from './thread.ts'
 
 const SAMPLE_INTERVAL_MS = 1
 /** The spare thread starts when all other threads were busy in this many of the last 32 samples. */
 const BUSY_SAMPLES = 28
+/**
+ * Threads that start more slices of work than this mostly wake each other, as for small jobs without a buffer. A further
+ * thread would take the core that the main thread needs for that, and slow them down.
+ */
+const MAX_SLICES_PER_MS = 4
 /**
  * The idle samples after which deferred goroutines start on the other threads. A twin, whose definition runs already,
  * waits longer: that one can do the work meanwhile, whereas the others may be what the running ones wait for.
@@ -71,6 +77,8 @@ export class SpareThread {
   #busySamples = 0
   #idleSamples = 0
   #samples = 0
+  /** The time of the first busy sample, and the slices that the threads had started by then. */
+  #firstBusy: { readonly at: number; readonly slices: number } | undefined = undefined
   /** How many deferred goroutines start when a thread has none left. It doubles, so that short ones are not held up. */
   #batch = 1
   /** The time until which the idle samples so far would forbid deferrals, without the allowance. */
@@ -99,6 +107,7 @@ export class SpareThread {
     this.#isWatching = true
     this.#busySamples = this.#idleSamples = this.#samples = 0
     this.#batch = 1
+    this.#firstBusy = undefined
     this.#core.later(SAMPLE_INTERVAL_MS, () => this.#sample())
     return start
   }
@@ -118,16 +127,29 @@ export class SpareThread {
     const activities = new Set(this.#threads.map(thread => spare.activityOf(thread)))
     if (!activities.has('starting')) this.#samples++
     if (activities.has('idle')) this.#noteIdle()
-    else if (!activities.has('starting') && !activities.has('loading')) this.#busySamples = (this.#busySamples << 1) | 1
-    if (countBits(this.#busySamples) >= BUSY_SAMPLES && this.#deferred.some(({ isPlaced }) => !isPlaced)) spare.start()
+    else if (!activities.has('starting') && !activities.has('loading')) this.#noteBusy(spare)
     if (!spare.isDormant || this.#idleSamples >= IDLE_SAMPLES_FOR_TWINS || this.#samples >= MAX_SAMPLES) this.placeAll()
     this.#isWatching = this.#deferred.some(({ isPlaced }) => !isPlaced)
     if (this.#isWatching) this.#core.later(SAMPLE_INTERVAL_MS, () => this.#sample())
     else this.#deferred = []
   }
+  #noteBusy(spare: SpareThreadControl): void {
+    const threads = this.#threads
+    const at = this.#core.platform.now()
+    const slices = spare.slicesOf(0) + threads.reduce((sum, thread) => sum + spare.slicesOf(thread), 0) / threads.length
+    const first = (this.#firstBusy ??= { at, slices })
+    this.#busySamples = (this.#busySamples << 1) | 1
+    if (countBits(this.#busySamples) < BUSY_SAMPLES || this.#deferred.every(({ isPlaced }) => isPlaced)) return
+    if (slices - first.slices <= MAX_SLICES_PER_MS * (at - first.at)) return spare.start()
+    this.#pauseFor(BUSY_SAMPLES)
+    this.placeAll()
+  }
+  #pauseFor(samples: number): void {
+    this.#pausedUntil = Math.max(this.#pausedUntil, this.#core.platform.now()) + samples * PAUSE_PER_IDLE_SAMPLE_MS
+  }
   #noteIdle(): void {
     this.#busySamples <<= 1
-    this.#pausedUntil = Math.max(this.#pausedUntil, this.#core.platform.now()) + PAUSE_PER_IDLE_SAMPLE_MS
+    this.#pauseFor(1)
     if (++this.#idleSamples % IDLE_SAMPLES !== 0) return
     for (const start of this.#deferred) if (!this.#spread.isRunning(start.protocol)) start.place()
   }

@@ -17,6 +17,7 @@ import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
 import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
+import { log2 } from './arena.ts'
 import type { Scratch } from './encoding.ts'
 import type { Ring, RingOutcome, Takers } from './ring.ts'
 import type { RingHold, Rings } from './rings.ts'
@@ -71,6 +72,7 @@ export class Port {
   #timer: Alarm | undefined = undefined
   /** The receiver for which a value is being taken, and which the seat no longer counts as a taker. */
   #taking: Waiter | undefined = undefined
+  #checkedDoublings = 0
   #isOwing = false
   /** When this port last woke a thread, and the thread's count of pauses at that time. */
   #wokeAt = -Infinity
@@ -158,19 +160,19 @@ export class Port {
     const outcome = this.ring.pop(scratch, reserved)
     if (outcome === 'sealed') this.#chan.leaveRing()
     if (outcome !== 'ok') return outcome === 'closed' ? DRAINED : NOTHING
-    const inARow = this.ring.receivedInARow
-    const checksPlacement = inARow >= MIN_RECEIVED_IN_A_ROW && (inARow & (inARow - 1)) === 0
     let value = scratch.borrow(this.#core)
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)
     if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
-    if (checksPlacement && this.#isAttached()) this.#checkPlacement()
+    if (this.ring.receivedInARow >= MIN_RECEIVED_IN_A_ROW) this.#checkPlacement()
     return value
   }
   /** The home belongs on the only receiving thread, which needs no ring if it is also the only sending one. */
   #checkPlacement(): void {
     const { home, proxy } = this.#chan
-    const { ownInARow } = this.ring
+    const { receivedInARow, ownInARow } = this.ring
+    if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
+    this.#checkedDoublings = log2(receivedInARow)
     if (home !== undefined) home.ringControl!.noteLocalUse(ownInARow)
     else if (!this.#seats.haveOthersTried(RECEIVERS) || ownInARow >= MIN_RECEIVED_IN_A_ROW ** 2) proxy!.requestHome()
   }
@@ -306,6 +308,7 @@ export class Port {
       if (queue.count < count) this.#wake(queue.side === SENDERS ? this.#receivers : this.#senders, false)
     }
     queue.isServing = false
+    if (this.ring.receivedInARow >= MIN_RECEIVED_IN_A_ROW) this.#checkPlacement()
     if (obstacle === 'claimed') this.#checkBy(this.#core.platform.now() + CLAIM_RETRY_MS)
     return obstacle
   }
@@ -392,7 +395,8 @@ export class Port {
       const now = this.#core.platform.now()
       const seat = seats.nextToWake(side, now, withNapping, obstacle === undefined || obstacle === 'behind')
       // Later threads are woken when this one has been served, or has lost its precedence.
-      if (seat < 0 || (seat === seats.own && obstacle === 'behind')) return this.#checkBy(seats.overdueAt)
+      if (seat < 0) return
+      if (seat === seats.own && obstacle === 'behind') return this.#checkBy(seats.overdueAt)
       const available = this.ring.available(side === SENDERS)
       if (available <= seats.wokenThreads) return available > 0 ? this.#checkBy(seats.overdueAt) : undefined
       const isNapping = !isUrgent && seats.isNapping(seat, side)
