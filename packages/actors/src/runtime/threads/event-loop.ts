@@ -190,6 +190,15 @@ export class EventLoop {
     this.#arm()
   }
 
+  /** Busy-waits without a turn of the event loop, for something that another running thread is about to do. */
+  spinUntil(isReady: () => boolean): boolean {
+    if (this.#lanes?.memory.threadTable.crowded() !== false) return false
+    const { clock } = this.#deps
+    const until = clock.now() + INNER_SPIN_MS
+    for (; !isReady(); pause()) if (clock.now() >= until) return false
+    return true
+  }
+
   /** When the last slice ran. Undefined while the thread has work, or frames that it could not send. */
   get idleSince(): number | undefined {
     const hasWork =

@@ -30,6 +30,8 @@ import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './s
 const NAP_MS = 2
 const MIN_CAPACITY_FOR_NAPS = 16
 const MAX_UNCHECKED_OPERATIONS = 32
+/** After a poll for an answer has failed, the next ones are skipped. Their number doubles with each failure, up to this. */
+const MAX_SKIPPED_POLLS = 1024
 /** The delay before a select that another channel has claimed is tried again. */
 const CLAIM_RETRY_MS = 1
 /** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
@@ -72,7 +74,10 @@ export class Port {
   #timer: Alarm | undefined = undefined
   /** The receiver for which a value is being taken, and which the seat no longer counts as a taker. */
   #taking: Waiter | undefined = undefined
+  /** The binary logarithm of the values received in a row, when placement was last checked. */
   #checkedDoublings = 0
+  #skippedPolls = 0
+  #nextSkippedPolls = 1
   #isOwing = false
   /** When this port last woke a thread, and the thread's count of pauses at that time. */
   #wokeAt = -Infinity
@@ -139,7 +144,7 @@ export class Port {
     if (outcome !== 'ok') return outcome
     if (scratch.hasEnds) this.#core.channels.entries.begin()
     if (!this.hold.needsSweep) this.#rings.sweepLater(this.hold)
-    this.#isFeeding = true
+    this.#isFeeding = this.#rings.hasSent = true
     return outcome
   }
   #dropEncoded(scratch: Scratch): void {
@@ -166,6 +171,20 @@ export class Port {
     if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
     if (this.ring.receivedInARow >= MIN_RECEIVED_IN_A_ROW) this.#checkPlacement()
     return value
+  }
+  /**
+   * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several
+   * times as quick as a wake-up. Returns true if `get` should be tried again.
+   */
+  awaitAnswer(): boolean {
+    const { platform } = this.#core
+    if (!this.#rings.hasSent || this.#seats.parkedThreads(RECEIVERS) > 0 || this.#skippedPolls-- > 0) return false
+    this.#rings.pause()
+    if (!this.#isAttached()) return true
+    const hasAnswer = platform.spinUntil?.(() => this.ring.available(false) > 0) === true
+    this.#skippedPolls = hasAnswer ? 0 : this.#nextSkippedPolls
+    this.#nextSkippedPolls = hasAnswer ? 1 : Math.min(MAX_SKIPPED_POLLS, 2 * this.#nextSkippedPolls)
+    return hasAnswer
   }
   /** The home belongs on the only receiving thread, which needs no ring if it is also the only sending one. */
   #checkPlacement(): void {

@@ -43,6 +43,8 @@ export class Rings {
   parkedQueues = 0
   /** Counts how often this thread has paused, or has waited for a value. Wake-ups with the same count form a burst. */
   pauses = 0
+  /** True if this thread has sent a value since it last paused. */
+  hasSent = false
   readonly #core: ChannelThread
   readonly #outgoing = new Scratch()
   readonly #toSweep = new Set<RingHold>()
@@ -185,6 +187,7 @@ export class Rings {
   /** Sends the wake-ups that are owed, because this thread may be waiting for the answer to what it has sent. */
   pause(): void {
     this.pauses++
+    this.hasSent = false
     while (this.#owing.length > 0) this.#owing.pop()!.wakeNapping()
   }
 }
