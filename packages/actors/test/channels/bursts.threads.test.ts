@@ -11,9 +11,9 @@ test('the values of trySend arrive while its sender blocks its thread', async ()
   const latest = new Int32Array(new SharedArrayBuffer(4))
   const numbers = system.channel<number>({ capacity: 1 })
   system.go(showLatest(numbers, shared(latest)), { on: thread(1) })
-  await numbers.send(0)
-  await numbers.send(0) // from now on, the loop waits at the channel
-  for (let n = 1; n <= 100; n++) {
+  await numbers.send(1)
+  await expect.poll(() => Atomics.load(latest, 0), { timeout: 20_000 }).toBe(1)
+  for (let n = 2; n <= 100; n++) {
     expect(numbers.trySend(n)).toBe(true)
     expect(Atomics.wait(latest, 0, n - 1, 20_000)).not.toBe('timed-out')
   }

@@ -1,12 +1,19 @@
 // Buffered channels between threads, whose buffers are rings: the order of waiters, the way back to the home and to a new
 // ring, and memory.
-import type { Channel } from '@troupe/actors'
-import { describe, expect, test } from 'vitest'
+import { type Channel, select } from '@troupe/actors'
+import { describe, expect, test, vi } from 'vitest'
 import { collect, collectByHand, onCollected } from './collected.ts'
 import { chanOf, type Cores } from './cores.ts'
 import { block, everywhere, hasRing, LARGE, onRings, upTo } from './ring-cores.ts'
 
 collectByHand()
+
+/** Sends values so closely after each other that their receiver naps, without a pause after the last. */
+async function burst({ sim }: Cores, sender: Channel<number>, count: number): Promise<void> {
+  const pause = vi.spyOn(chanOf(sender).core.channels.ensureRings(), 'pause').mockReturnValue()
+  for (const n of upTo(count)) await sim.sleep(0.2).then(() => sender.send(n))
+  pause.mockRestore()
+}
 
 describe('no thread waits for a third one', () => {
   test.each([1, 4, 64])('values pass between two threads while the home is blocked, with capacity %i', capacity =>
@@ -96,7 +103,78 @@ describe.each(upTo(5))('waiters are served in their order of arrival, seed %i', 
   )
 })
 
+describe('a waiter that could have been served is not passed over', () => {
+  test.each([0, 1, 2])('by a close on thread %i, which has just made room for its value', closer =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 1)
+      const sender = ends[(closer + 1) % 3]!
+      const sends = [1, 2, 3].map(n =>
+        sender.send(n).then(
+          () => 'sent',
+          ({ name }: Error) => name,
+        ),
+      )
+      await cores.sim.sleep(10)
+      expect(ends[closer]!.tryReceive()).toEqual({ value: 1 })
+      ends[closer]!.close()
+      expect([ends[closer]!.closed, await Promise.all(sends)]).toEqual([true, ['sent', 'sent', 'ChannelClosed']])
+      expect(() => ends[closer]!.close()).toThrow(/closed/)
+      expect(await Array.fromAsync(ends[closer]!)).toEqual([2])
+    }),
+  )
+
+  test('by the case of its select that becomes ready after a burst', () =>
+    onRings(async cores => {
+      const [receiver, sender] = everywhere<number>(cores, 64)
+      const quit = cores.channel<void>(0, { capacity: 1 })
+      const quitting = cores.give(quit, 1)
+      const read = async (): Promise<number[]> => {
+        const values: number[] = []
+        for (;;) {
+          const got = receiver!.tryReceive() ?? (await select({ value: receiver!.receiving(), quit: quit.receiving() }))
+          if ('case' in got && got.case === 'quit') return values
+          values.push(got.value!)
+        }
+      }
+      const values = read()
+      await cores.sim.sleep(5)
+      await burst(cores, sender!, 12)
+      quitting.close()
+      expect(await values).toEqual(upTo(12))
+    }))
+})
+
+test('the home leaves a receiver for the only sender when a second receiver joins', () =>
+  onRings(async cores => {
+    const [sender, first, second] = everywhere<number>(cores, 8)
+    const pool = [Array.fromAsync(first!)]
+    for (const n of upTo(500)) await sender!.send(n)
+    await cores.sim.sleep(10)
+    expect(chanOf(first!).home).toBeDefined()
+    pool.push(Array.fromAsync(second!))
+    for (const n of upTo(3_000)) await sender!.send(n)
+    await cores.sim.sleep(10)
+    expect(chanOf(sender!).home).toBeDefined()
+    sender!.close()
+    expect((await Promise.all(pool)).flat()).toHaveLength(3_500)
+  }))
+
 describe('tries', () => {
+  test('trySend succeeds once more for each receiver that waits in a select', () =>
+    onRings(async cores => {
+      const [sender, ...receivers] = everywhere<number>(cores, 1)
+      const waits = [0, 1, 0].map(at => cores.receive(receivers[at]!, 'select'))
+      await cores.sim.sleep(5)
+      expect(upTo(5).map(n => sender!.trySend(n))).toEqual([true, true, true, true, false])
+      expect(await Promise.all(waits)).toEqual([0, 1, 2])
+    }))
+
+  test('NotSendable names the value of the channel', () =>
+    onRings(async cores => {
+      const [, sender] = everywhere<unknown>(cores, 1)
+      await expect(sender!.send({ run() {} })).rejects.toThrow(/^channel: value.run/)
+    }))
+
   test('tryReceive finds a value that another thread has just sent', () =>
     onRings(async cores => {
       const [, sender, receiver] = everywhere<number>(cores, 2)

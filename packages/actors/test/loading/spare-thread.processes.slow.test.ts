@@ -61,13 +61,14 @@ test('an explicit number of threads stays exact', async () => {
 
 test('goroutines that wait share a thread, and get their arguments as they were at the start', async () => {
   const body = `${WARM}
-    const list = [1]
+    const list = [1, new Uint8Array(100_000)]
     const tasks = times(2, () => system.go(idle(jobs, list)))
     list.push(2)
+    list[1].fill(9)
     await sleep(200)
     for (const job of ['a', 'a']) await jobs.send(job)
-    console.log(JSON.stringify(await Promise.all(tasks.map(({ done }) => done))))`
-  expect(await outputOf(2, '', body)).toBe('[["a",[1]],["a",[1]]]\n1')
+    for (const [job, got] of await Promise.all(tasks.map(({ done }) => done))) console.log(job, got.length, got[1][0])`
+  expect(await outputOf(2, '', body)).toBe('a 2 0\na 2 0\n1')
 })
 
 test('a goroutine whose start is deferred can be named, stopped and refused at once', async () => {

@@ -295,8 +295,10 @@ export class Spawning {
   #defer(loaded: LoadedBehavior, request: SpawnRequest): Started {
     const { platform, channels } = this.#core
     this.checkDefined(request.behavior)
-    const sealedInit = this.#seal(request.init, request.behavior, platform.thread)
+    const sealed = this.#seal(request.init, request.behavior, platform.thread) as LocalSealed
     channels.entries.begin()
+    // Large byte arrays are still the caller's, as only the frame copies them.
+    const sealedInit = 'apart' in sealed ? { ...sealed, apart: this.#core.copyFor(sealed.apart, undefined) } : sealed
     const send = (): Started => {
       const home = this.#homeOf(request, loaded)
       return this.#send(home === platform.thread ? platform.current(1) : home, loaded, request, sealedInit, true)

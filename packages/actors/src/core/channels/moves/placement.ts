@@ -31,6 +31,8 @@ const MAX_STAY_DOUBLINGS = 6
 /** A channel with more buffered values changes threads only if it must, since serializing them blocks its thread. */
 export const MAX_VALUES_TO_MOVE = 4_096
 
+export const receivesBeforeMove = (moves: number): number => RECEIVES_BEFORE_MOVE << Math.min(moves, MAX_DOUBLINGS)
+
 export class HomePlacement {
   readonly moves: number
   readonly #since: number
@@ -106,7 +108,7 @@ export class HomePlacement {
       return to
     }
     const doublings = Math.min(this.moves, MAX_DOUBLINGS)
-    if (this.#receiver >= 0 && this.#receives >= RECEIVES_BEFORE_MOVE << doublings) return this.#receiver
+    if (this.#receiver >= 0 && this.#receives >= receivesBeforeMove(this.moves)) return this.#receiver
     return this.#receiverChanges >= MIN_RECEIVER_CHANGES && this.#sends >= SENDS_BEFORE_MOVE << doublings
       ? this.#sender
       : undefined

@@ -46,6 +46,9 @@ export class RingControl {
   #localValuesToSeal = FIRST_LOCAL_VALUES
   /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
   #awaited: { readonly threads: Set<number>; readonly cancelTimer: () => void } | undefined = undefined
+  #awaitsSenders = false
+  /** True if the channel has been closed, but the senders that waited before must get the free slots first. */
+  isClosePending = false
 
   constructor(home: Home) {
     this.#home = home
@@ -82,6 +85,7 @@ export class RingControl {
     this.#home.chan.leaveRing()
     this.#home.ringControl = undefined
     this.#endWait()
+    this.#closeIfPending()
     if (this.#timer !== undefined) this.#home.core.timers.clear(this.#timer)
   }
 
@@ -201,12 +205,23 @@ export class RingControl {
       }
       if (core.peers.hasLost(thread)) continue
       core.channels.sendToPeer(thread, chan.key!, WAKE, 0, 0, 0)
+      this.#awaitsSenders ||= seats.isParked(seat, SENDERS)
       if (seats.isParked(seat, RECEIVERS) || seats.isParked(seat, SENDERS)) parked.add(thread)
     }
     if (parked.size === 0) return
     this.#awaited = { threads: parked, cancelTimer: core.later(OVERDUE_AFTER_MS, () => this.#resume()) }
     home.pauses++
     home.areSendersPaused = true
+  }
+
+  /** Returns true if the home will close once the senders of a sealed ring are back. */
+  deferClose(): boolean {
+    return (this.isClosePending ||= this.#awaitsSenders && this.#home.buffer.count < this.#home.capacity)
+  }
+  #closeIfPending(): void {
+    if (!this.isClosePending) return
+    this.isClosePending = false
+    if (this.#home.state === 'open') this.#home.close()
   }
 
   /** Handles REQUEUED. */
@@ -230,6 +245,7 @@ export class RingControl {
     sortByArrival(home.receivers)
     sortByArrival(home.senders)
     home.settle()
+    this.#closeIfPending()
     home.peers?.considerMove()
     this.retry()
   }
@@ -238,6 +254,7 @@ export class RingControl {
     const home = this.#home
     this.#awaited.cancelTimer()
     this.#awaited = undefined
+    this.#awaitsSenders = false
     home.pauses--
     home.areSendersPaused = false
   }

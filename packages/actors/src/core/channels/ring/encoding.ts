@@ -2,11 +2,12 @@
 //
 // Invariant: after `encode`, the ends of channels in the value are pinned, until `entries.begin` keeps or `entries.undo`
 // releases them (remote/entries.ts).
+import { NotSendable, relocated } from '../../errors.ts'
 import { EndsParcel, Parcel } from '../../frames/frame.ts'
 import { SHARES } from '../../platform.ts'
 import { isString, readPrimitive, writePrimitive } from '../../values/primitives.ts'
 import type { ChannelThread } from '../thread.ts'
-import { Carrier, type HeldValue, release, retain } from '../value.ts'
+import { Carrier, type HeldValue, release, retain, VALUE_ROOT } from '../value.ts'
 import { Encoded } from './ring.ts'
 
 const PRIMITIVE = 0
@@ -47,7 +48,7 @@ export class Scratch extends Encoded {
       else this.#set(entries.gave ? PACKED_WITH_ENDS : PACKED, packed.bytes, packed.start, packed.end)
     } catch (error) {
       entries.undo()
-      throw error
+      throw error instanceof NotSendable ? relocated(error, error.path, { root: VALUE_ROOT }) : error
     } finally {
       this.isInUse = false
     }

@@ -7,12 +7,13 @@
 // - A thread's waiters are served in order, and none ahead of a senior waiter of another thread (seats.ts).
 // - The home's port also serves the operations that other threads had sent to the home before they found the ring.
 // - Whatever the ring cannot do seals it. The home then takes its values and waiters back (control.ts).
-import { WAKE } from '../../frames/channel-frame.ts'
+import { PRODUCED_EPOCH, WAKE } from '../../frames/channel-frame.ts'
 import { Alarm } from '../../timers.ts'
 import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
 import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
 import { DRAINED, NOTHING } from '../home.ts'
+import { receivesBeforeMove } from '../moves/placement.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
 import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
@@ -36,9 +37,12 @@ const MAX_SKIPPED_POLLS = 1024
 const CLAIM_RETRY_MS = 1
 /** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
 const MIN_RECEIVED_IN_A_ROW = 16
+const SENDS_PER_PLACEMENT_CHECK = 256
 
 /** Why a queue's waiters were not all served. 'behind': there is a senior waiter, or no value or slot. */
 type Obstacle = 'none' | 'behind' | 'claimed'
+
+const isCase = ({ claimAt, local }: Waiter): boolean => claimAt >= 0 || local !== undefined
 
 /** The waiters of one side, which their thread shows in its seat. */
 class PortQueue extends WaitQueue {
@@ -48,6 +52,8 @@ class PortQueue extends WaitQueue {
   hasTried = false
   isServing = false
   naps = false
+  /** The number of receivers that are cases of a select. They never nap, or a later event could win ahead of their value. */
+  selects = 0
   /** Waits that must not overtake earlier ones of this thread, which the home is about to serve. */
   held: WaitQueue | undefined = undefined
   constructor(port: Port, side: Side) {
@@ -76,6 +82,7 @@ export class Port {
   #taking: Waiter | undefined = undefined
   /** The binary logarithm of the values received in a row, when placement was last checked. */
   #checkedDoublings = 0
+  #sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
   #skippedPolls = 0
   #nextSkippedPolls = 1
   #isOwing = false
@@ -142,6 +149,7 @@ export class Port {
     if (this.#chan.port !== this || scratch.refersToShared) return 'sealed'
     const outcome = this.ring.push(scratch, reserved, takers)
     if (outcome !== 'ok') return outcome
+    this.#sendsUntilCheck--
     if (scratch.hasEnds) this.#core.channels.entries.begin()
     if (!this.hold.needsSweep) this.#rings.sweepLater(this.hold)
     this.#isFeeding = this.#rings.hasSent = true
@@ -155,6 +163,14 @@ export class Port {
     if (this.#chan.port !== this) return
     if (outcome === 'sealed') this.#chan.leaveRing()
     else if (this.#seats.mayNeedWaking(RECEIVERS)) this.#wake(this.#receivers, false)
+    if (this.#sendsUntilCheck <= 0) this.#checkSenderPlacement()
+  }
+  /** With several receiving threads, the home belongs on the only sending one, so that the loss of a receiver spares it. */
+  #checkSenderPlacement(): void {
+    this.#sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
+    const seats = this.#seats
+    if (!this.#isAttached() || this.#chan.proxy === undefined || seats.haveOthersTried(SENDERS)) return
+    if (seats.all.filter(seat => seats.hasTried(seat, RECEIVERS)).length > 1) this.#chan.proxy.requestHome()
   }
 
   /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. */
@@ -169,7 +185,7 @@ export class Port {
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)
     if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
-    if (this.ring.receivedInARow >= MIN_RECEIVED_IN_A_ROW) this.#checkPlacement()
+    if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0) this.#checkPlacement()
     return value
   }
   /**
@@ -192,8 +208,9 @@ export class Port {
     const { receivedInARow, ownInARow } = this.ring
     if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
     this.#checkedDoublings = log2(receivedInARow)
-    if (home !== undefined) home.ringControl!.noteLocalUse(ownInARow)
-    else if (!this.#seats.haveOthersTried(RECEIVERS) || ownInARow >= MIN_RECEIVED_IN_A_ROW ** 2) proxy!.requestHome()
+    if (home !== undefined) return home.ringControl!.noteLocalUse(ownInARow)
+    if (receivedInARow < receivesBeforeMove(proxy!.entry.epoch % PRODUCED_EPOCH)) return
+    if (!this.#seats.haveOthersTried(RECEIVERS) || ownInARow >= MIN_RECEIVED_IN_A_ROW ** 2) proxy!.requestHome()
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
@@ -230,7 +247,9 @@ export class Port {
   close(): RingOutcome {
     // A send that was not awaited gets its slot, if there is one, whoever waits elsewhere.
     this.#serve(this.#senders, false)
-    const outcome = this.#isAttached() ? this.ring.close() : 'sealed'
+    // So do the waiting sends of other threads, which only the home can admit before it closes.
+    const mayClose = this.#isAttached() && (this.#seats.parkedThreads(SENDERS) === 0 || this.ring.room(0) !== 'ok')
+    const outcome = mayClose ? this.ring.close() : 'sealed'
     if (outcome === 'sealed') this.#chan.leaveRing()
     if (outcome === 'ok') this.settleBoth()
     return outcome
@@ -275,22 +294,22 @@ export class Port {
     waiter.arrival = this.#seats.nextArrival()
     waiter.since = since | 0
     queue.add(waiter)
-    if (!sends) this.#countTaker(waiter, 1)
+    if (!sends) this.#seats.addTakers(1)
+    const isSelect = !sends && isCase(waiter)
+    if (isSelect) queue.selects++
     this.#seats.show(queue.side, ++queue.count, queue.first!)
-    if (queue.count > 1) return
-    this.#rings.parkedQueues++
-    this.#park(queue)
+    if (queue.count === 1) this.#rings.parkedQueues++
+    if (queue.count === 1 || (isSelect && this.#seats.isNapping(this.#seats.own, RECEIVERS))) this.#park(queue)
   }
-  #countTaker({ claimAt, local }: Waiter, change: number): void {
-    if (claimAt < 0 && local === undefined) this.#seats.addTakers(change)
-  }
-  #park({ side, naps }: PortQueue): void {
-    this.#seats.park(side, naps)
+  #park(queue: PortQueue): void {
+    const naps = queue.naps && queue.selects === 0
+    this.#seats.park(queue.side, naps)
     // A timer is due up to a millisecond late.
     if (naps) this.#checkBy(this.#core.platform.now() + NAP_MS - 1)
   }
   onRemoved(queue: PortQueue, waiter: Waiter): void {
-    if (queue.side === RECEIVERS && waiter !== this.#taking) this.#countTaker(waiter, -1)
+    if (queue.side === RECEIVERS && waiter !== this.#taking) this.#seats.addTakers(-1)
+    if (queue.side === RECEIVERS && isCase(waiter)) queue.selects--
     if (queue.first !== undefined) return this.#seats.show(queue.side, queue.count, queue.first)
     this.#rings.parkedQueues--
     if (this.#seats.unpark(queue.side) && !queue.isServing) this.#wake(queue, true)
@@ -328,6 +347,7 @@ export class Port {
     }
     queue.isServing = false
     if (this.ring.receivedInARow >= MIN_RECEIVED_IN_A_ROW) this.#checkPlacement()
+    if (this.#sendsUntilCheck <= 0) this.#checkSenderPlacement()
     if (obstacle === 'claimed') this.#checkBy(this.#core.platform.now() + CLAIM_RETRY_MS)
     return obstacle
   }
@@ -350,11 +370,12 @@ export class Port {
     const claim = this.#claim(queue, waiter)
     if (claim !== 'held') return claim
     const scratch = this.#rings.incoming
-    this.#countTaker((this.#taking = waiter), -1)
+    this.#taking = waiter
+    this.#seats.addTakers(-1)
     const outcome = this.ring.pop(scratch, 0)
     const isComplete = this.#endClaim(queue, waiter, outcome)
     this.#taking = undefined
-    if (!isComplete) this.#countTaker(waiter, 1)
+    if (!isComplete) this.#seats.addTakers(1)
     else if (outcome === 'ok') waiter.deliver(scratch.borrow(this.#core))
     else waiter.ended()
     return outcome

@@ -45,7 +45,7 @@ const FLAGS = CLOSED | SEALED
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */
 const TAG_BITS = 2
 /** A larger value takes the home's way, whose memory goes back to the system after use. */
-export const MAX_VALUE_BYTES: number = 256 * 1024 - 4
+const MAX_VALUE_BYTES = 256 * 1024 - 4
 /** Up to this many bytes, a loop copies faster than a call. */
 const MAX_LOOP_COPY_BYTES = 96
 

@@ -36,7 +36,7 @@ const ARRIVAL = 6
 const SINCE = 8
 const WOKEN_AT = 10
 const HAS_TRIED = 12
-/** The waiting receivers that are no cases of a select. Only a stop keeps them from taking a value. */
+/** The number of waiting receivers. It drops before one of them takes its value. */
 const TAKERS = 14
 const SEAT_WORDS = 16
 
