@@ -85,7 +85,7 @@ describe.for(UPDATES)('nodes of release "$from" give way to those of release "$t
   })
 })
 
-test('a roll from 0.6.0 and back fails no call to sharded keys, a lock server or sleeping keys', async ({
+test('a roll from 0.7.0 and back fails no call to sharded keys, a lock server or sleeping keys', async ({
   cluster,
 }) => {
   const kinds = ['key', 'account', 'lock', 'sleeper'] as const

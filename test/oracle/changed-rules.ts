@@ -14,5 +14,9 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       tests: /shutdown\.simulation\.slow.*a slow step.*is cut off by a signal/,
       why: 'leaveOnSignal exits with 1 if it has cut a step',
     },
+    {
+      tests: /interruptions\.medium.*cancelled far back in a long queue/,
+      why: 'a cancelled job leaves its queue at once',
+    },
   ],
 }
