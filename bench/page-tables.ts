@@ -12,6 +12,7 @@ import { lock } from './subjects/lock.ts'
 import { moving } from './subjects/moving.ts'
 import { paxos } from './subjects/paxos.ts'
 import { persistent } from './subjects/persistent.ts'
+import { pool } from './subjects/pool.ts'
 import { processes } from './subjects/processes.ts'
 import { programs } from './subjects/programs.ts'
 import { ring } from './subjects/ring.ts'
@@ -39,6 +40,18 @@ export const TABLES: Readonly<Record<string, Table>> = {
     subject: programs,
     works: programs.means![0]!.of,
     columns: { troupe, piscina: 'Piscina', 'one thread': 'one thread' },
+  },
+  pool: {
+    subject: pool,
+    works: pool.works.map(({ id }) => id),
+    columns: {
+      troupe,
+      'troupe, select': 'with `select`',
+      'troupe, main feeds': 'main program feeds',
+      'one thread': 'one thread',
+      piscina: 'Piscina',
+      multithreading: '`multithreading`',
+    },
   },
   pipeline: {
     subject: stateful,
@@ -165,6 +178,14 @@ export const HEADLINES: readonly Headline[] = [
     peer: 'piscina',
     isInReadme: true,
   },
+  {
+    label: 'a worker pool of goroutines, jobs of 130 µs',
+    table: 'pool',
+    row: 'jobs of 130 µs',
+    peer: 'one thread',
+    isInReadme: true,
+  },
+  { label: 'a worker pool of goroutines, jobs of 5 µs', table: 'pool', row: 'jobs of 5 µs', peer: 'one thread' },
   {
     label: 'a pipeline of goroutines over 400,000 records',
     table: 'pipeline',

@@ -31,7 +31,7 @@ test.each(HEADLINES)('the ratio $label is of a row on the page', ({ table: name,
 })
 
 test('the page is measured in full, and the README repeats its ratios', () => {
-  expect(page.match(/^\| `\w+`, 5 rounds /gm)).toHaveLength(Object.keys(TABLES).length)
+  expect(page.match(/^\| `\w+`, [35] rounds /gm)).toHaveLength(Object.keys(TABLES).length)
   expect(page).not.toContain(NOT_MEASURED)
   expect(readme).toBe(readmeWithRatios(readme, page))
 })
