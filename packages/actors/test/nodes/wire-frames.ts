@@ -2,7 +2,8 @@
 // as they come to a hub; or between its threads, made by the real Outbound, with their arguments transcoded. And the
 // sender's tables.
 //
-// Claims (core/channels/select/claims.ts) never leave a process, so frames that carry one are left out.
+// Claims (core/channels/select/claims.ts) never leave a process, so frames that carry one are left out. So are the
+// frames of rings.
 import { vi } from 'vitest'
 import { callSchemas, callNames } from '../../src/core/thread/call-table.ts'
 import * as channel from '../../src/core/frames/channel-frame.ts'
@@ -99,9 +100,11 @@ export async function sentBy(run: () => Promise<unknown>, ofEach: number): Promi
       const shapes = create.mock.results.at(-1)!.value as SharedTable
       codec = new Codec(new SharedTable(shapes.memory), systemSerializers, undefined, names)
     }
-    const sort = sortOf(new Int32Array(bytes.buffer, bytes.byteOffset, frame.HEADER_WORDS))
+    const header = new Int32Array(bytes.buffer, bytes.byteOffset, frame.HEADER_WORDS)
+    const isOfRing = frame.kindIn(header[1]!) === frame.CHANNEL && header[4]! >>> 24 >= channel.WAKE
+    const sort = sortOf(header)
     const count = counts.get(sort) ?? 0
-    const made = count < ofEach ? asSent(bytes.slice(0, length), codec) : undefined
+    const made = count < ofEach && !isOfRing ? asSent(bytes.slice(0, length), codec) : undefined
     if (made !== undefined) {
       counts.set(sort, count + 1)
       frames.push(made)

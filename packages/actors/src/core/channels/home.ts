@@ -376,9 +376,6 @@ export class Home {
   // ── closing ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Closes the channel for sends. Buffered values, and values in transit to reserved slots, can still be received. */
-  get isOpen(): boolean {
-    return this.state === 'open' && this.ringControl?.isClosePending !== true
-  }
   /** Closes the channel, after the senders that have waited in its ring have got the free slots. */
   closeAfterSenders(): void {
     if (this.ringControl?.deferClose() !== true) this.close()

@@ -12,7 +12,8 @@ import type { ClusterThread } from './thread.ts'
 async function emptied(others: Record<string, string>, takes: string): Promise<unknown[]> {
   const loaded = { behavior: { version: 1, [source]: { url: '', name: 'thing' } }, protocol: { name: 'thing' } }
   const address = { id: 'thing#1' }
-  const cell = { status: 'running', loaded, address } as unknown as Cell
+  const closeStages = { recalls: { isOnCall: () => false } }
+  const cell = { status: 'running', loaded, address, core: { closeStages } } as unknown as Cell
   let notify: (cell: Cell, isHere: boolean) => void
   const observe = (observer: typeof notify) => ((notify = observer), () => {})
   const directory = Object.assign(new Set([cell]), { observe })

@@ -35,7 +35,7 @@ const keyReopener = behavior(import.meta, {
   },
   handlers: {},
 })
-declareTraits(keyReopener, { internal: true })
+declareTraits(keyReopener, { label: 'key reopener', internal: true })
 
 /** Reaches the shards of one group, or of all. A node that fails is being lost, or has no shards. */
 export async function reopenKeys(by: Sends, group?: string): Promise<void> {
