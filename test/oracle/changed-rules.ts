@@ -18,5 +18,9 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       tests: /interruptions\.medium.*cancelled far back in a long queue/,
       why: 'a cancelled job leaves its queue at once',
     },
+    {
+      tests: /mistakes\.threads.*createSystem \{"thread":2\}/,
+      why: 'the message lists all options, and so also exitListeners',
+    },
   ],
 }

@@ -82,7 +82,8 @@ export async function openGroup(
         isFromClosedNode(system, error, nodes) ||
         (key !== undefined && (error instanceof ActorStopped || isNameRefused(error))) ||
         (awaitsNodes && isRefusedForNodes(error))
-      if (!mayRetry || clock(system) > until) throw error
+      // nothing waits for a key's opening in a close, so a pause would outlast the system
+      if (!mayRetry || clock(system) > until || isStoppingAll(system)) throw error
       return undefined
     }
   })
