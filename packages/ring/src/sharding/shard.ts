@@ -7,6 +7,7 @@
 // - On a node that has left the cluster no actor starts. A message that needs one is turned away, which is no fault.
 // - When a shard moves, it carries its quiet actors. The others follow in batches, and stay reachable like any moving actor.
 import {
+  ActorFault,
   ActorStopped,
   type AnyBehavior,
   type Behavior,
@@ -274,8 +275,9 @@ function opened(ctx: Ctx, settings: GroupSettings, key: string, child: UntypedRe
   const isRefused = child instanceof Refusal
   if (child !== undefined && !isRefused) return resume(ctx, settings, key, { ...actor, child })
   ctx.state.live.delete(key)
-  const error = isRefused ? child : new ActorStopped(`${group}/${key}: it could not be opened`, { ran: 'no' })
-  keyGate(ctx, group).reject(key, error)
+  const cause = new ActorStopped(`${group}/${key}: it could not be opened`, { ran: 'no' })
+  // a caller would take a plain ActorStopped for the loss of this shard, and ask again for ever
+  keyGate(ctx, group).reject(key, isRefused ? child : new ActorFault(cause.message, { cause, ran: 'no' }))
 }
 
 /** Converts a shard's state to plain data for a move. */
