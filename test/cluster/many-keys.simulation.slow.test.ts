@@ -180,7 +180,7 @@ describe('keys that are awake', () => {
         .finally(() => (isDone = true))
       for (; !isDone; await a.sleep(0.5)) {
         for (const link of links) cluster.cut(...link)
-        await a.sleep(200)
+        await a.sleep(140)
         for (const link of links) cluster.mend(...link)
       }
       await calls
