@@ -1,5 +1,5 @@
 // Bundles the dashboard's page, and prints its files as one JSON object: name → text. build.ts publishes that object.
-// When Node.js runs the sources, src/inspect/page-files.ts runs this script at the first request.
+// When Node.js runs the sources, src/dashboard/page-files.ts runs this script at the first request.
 //
 // Invariants: the files name no other host, and each library in them has its licence in licenses.txt.
 import { readFileSync } from 'node:fs'

@@ -5,7 +5,7 @@
 // - A dashboard that allows no actions is found out before the question.
 import { resolve } from 'node:path'
 import type { ActionInput, ActionName, ActionResult, ReplicasMoved } from '../inspect/api.ts'
-import { followMove } from '../inspect/follow-move.ts'
+import { followMove } from '../inspect/actions/follow-move.ts'
 import { describeProgress, describeRuns, DOWN_WITHOUT_MAJORITY, labelOf, threadName } from '../inspect/format.ts'
 import { markForRecovery } from '../system/cluster/recovery.ts'
 import { styled } from './cell.ts'

@@ -13,7 +13,7 @@ import {
   threadName,
   troupeVersion,
 } from '../inspect/format.ts'
-import { runningDashboards } from '../inspect/running.ts'
+import { runningDashboards } from '../dashboard/running.ts'
 import { type Cell, styled } from './cell.ts'
 import { figureColumn, noteColumn, optional, textColumn } from './columns.ts'
 import { type Command, EXIT } from './command.ts'

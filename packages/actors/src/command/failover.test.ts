@@ -1,7 +1,7 @@
 // Views and the log go on through another node. An action does not.
 import { expect, test } from 'vitest'
 import { InspectError, type Inspector } from '../inspect/api.ts'
-import type { RunningDashboard } from '../inspect/running.ts'
+import type { RunningDashboard } from '../dashboard/running.ts'
 import { withFailover } from './failover.ts'
 
 const DASHBOARDS = ['a', 'b', 'c'].map(system => ({ system }) as RunningDashboard)

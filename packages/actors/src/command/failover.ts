@@ -7,7 +7,7 @@
 // - A request tries each dashboard once at most, and a followed log repeats no line.
 import { InspectError, type Inspector, type LogLine, type LogOptions } from '../inspect/api.ts'
 import { identityOfLine } from '../inspect/format.ts'
-import type { RunningDashboard } from '../inspect/running.ts'
+import type { RunningDashboard } from '../dashboard/running.ts'
 
 /** More than a dashboard sends as its recent lines. */
 const MAX_REMEMBERED_LINES = 1_000

@@ -1,7 +1,7 @@
 // The command finds the system that the user means, or asks. It sends a local token nowhere else.
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import type { RunningDashboard } from '../inspect/running.ts'
+import type { RunningDashboard } from '../dashboard/running.ts'
 import { locate, peersOf, type Wanted } from './locate.ts'
 
 const [SHOP, BLOG] = [join('/', 'shop'), join('/', 'blog')]

@@ -5,7 +5,7 @@
 // - The command never guesses between two systems, as an action on the wrong one cannot be taken back.
 import { sep } from 'node:path'
 import type { ConnectOptions } from '../inspect/client.ts'
-import type { RunningDashboard } from '../inspect/running.ts'
+import type { RunningDashboard } from '../dashboard/running.ts'
 import { CommandError, EXIT } from './command.ts'
 
 /** What the user has said about the dashboard, by options or in the environment. */

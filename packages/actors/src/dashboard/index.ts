@@ -2,7 +2,7 @@
 export type * from '../inspect/api.ts'
 export { InspectError, type Inspector } from '../inspect/api.ts'
 export { connect, type ConnectOptions } from '../inspect/client.ts'
-export { type RunningDashboard, runningDashboards } from '../inspect/running.ts'
+export { type RunningDashboard, runningDashboards } from './running.ts'
 export { markForRecovery } from '../system/cluster/recovery.ts'
 export { type Dashboard, dashboard, inspect } from './dashboard.ts'
 export type { DashboardOptions, InspectOptions } from './options.ts'

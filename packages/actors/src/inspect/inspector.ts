@@ -9,8 +9,8 @@ import { escapeControls } from '../core/actors/keys.ts'
 import { messageOf } from '../core/errors.ts'
 import { LOG_ENDPOINT } from '../runtime/inspection/endpoint.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
-import { breakLock, call, end, move, replaceReplica } from './actor-actions.ts'
-import { actorDetail, actorsView, behaviorsView, nameOfTarget } from './actor-views.ts'
+import { breakLock, call, end, move, replaceReplica } from './actions/actor-actions.ts'
+import { actorDetail, actorsView, behaviorsView, nameOfTarget } from './views/actor-views.ts'
 import {
   type ActionInput,
   type ActionName,
@@ -24,11 +24,11 @@ import {
   type ViewQuery,
   type ViewResult,
 } from './api.ts'
-import { Cluster } from './cluster.ts'
+import { Cluster } from './questions/cluster.ts'
 import { allUnanswered } from './format.ts'
-import { groupsView, locksView, readersView, shardsView } from './group-views.ts'
+import { groupsView, locksView, readersView, shardsView } from './views/group-views.ts'
 import { checkInput, checkQuery } from './inputs.ts'
-import { followLogs } from './logs.ts'
+import { followLogs } from './views/logs.ts'
 import {
   acceptLoss,
   canStopView,
@@ -37,18 +37,18 @@ import {
   moveView,
   replicasView,
   replicatedKeysView,
-} from './maintenance.ts'
-import { backup, down, drain, recover } from './node-actions.ts'
-import { nodesView } from './node-views.ts'
+} from './actions/maintenance.ts'
+import { backup, down, drain, recover } from './actions/node-actions.ts'
+import { nodesView } from './views/node-views.ts'
 import type { LogLineWire } from './probe/event-log.ts'
-import { MAX_PROBLEMS_OF_KIND, problemsOf } from './problems.ts'
-import { RunActions } from './run-actions.ts'
-import { SharedResults } from './shared-results.ts'
-import { StoreReader } from './store-reader.ts'
-import { StoreViews } from './store-views.ts'
+import { MAX_PROBLEMS_OF_KIND, problemsOf } from './problems/problems.ts'
+import { RunActions } from './actions/run-actions.ts'
+import { SharedResults } from './questions/shared-results.ts'
+import { StoreReader } from './questions/store-reader.ts'
+import { StoreViews } from './views/store-views.ts'
 import { shownText } from './value-text.ts'
 import type { ActorView, ProblemsView, Target } from './views.ts'
-import { waitsView } from './waits-view.ts'
+import { waitsView } from './views/waits-view.ts'
 
 const MAX_VIEW_AGE_MS = 900
 /** How often new threads and nodes are asked to record their events. */
@@ -110,7 +110,7 @@ export class ClusterInspector implements Inspector {
       shards: () => shardsView(cluster),
       locks: query => locksView(cluster, query),
       waits: query => waitsView(cluster, query),
-      profile: async ({ seconds }) => (await import('./profile-view.ts')).profileView(cluster, seconds),
+      profile: async ({ seconds }) => (await import('./views/profile-view.ts')).profileView(cluster, seconds),
       stored: () => store.stored(),
       keys: query => store.keys(query),
       messages: query => store.messages(query),

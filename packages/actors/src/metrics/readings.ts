@@ -11,7 +11,7 @@ import { withTimeout } from '../core/timeout.ts'
 import type { System } from '../system/system.ts'
 import { meter, type ThreadFigures } from './meter.ts'
 import type { ProbedThread } from '../inspect/probe/thread.ts'
-import { SharedResults } from '../inspect/shared-results.ts'
+import { SharedResults } from '../inspect/questions/shared-results.ts'
 
 /** How long a sample is reused. */
 const MAX_SAMPLE_AGE_MS = 1_000

@@ -4,7 +4,7 @@
 // while. A collection that cannot wait for it shows the previous one.
 import type { Sends } from '../hosting/host.ts'
 import { isWorkflow } from '../inspect/probe/runs.ts'
-import { SharedResults } from '../inspect/shared-results.ts'
+import { SharedResults } from '../inspect/questions/shared-results.ts'
 import { RUN_STATUSES } from '../persistent/keys.ts'
 import { storeOf } from '../persistent/store-of.ts'
 import { persistentGroups } from '../persistent/thread.ts'

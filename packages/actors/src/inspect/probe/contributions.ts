@@ -20,7 +20,7 @@ import {
   type Inspection,
   inspectionOf,
 } from '../../hosting/inspectable.ts'
-import { Ranking } from '../ranking.ts'
+import { Ranking } from './ranking.ts'
 import type { KeyTarget } from '../views.ts'
 import { groupRefOf, insideOf, isHere } from './labels.ts'
 

@@ -25,7 +25,7 @@ import type { KeyCount, KeyQuery, ListedKey, MessageId, MessageQuery, Page } fro
 import type { BulkChange, ChangedPage, PageRequest } from '../../workflow/retries/bulk.ts'
 import { type UnlistedRuns, unlistedRuns } from '../../workflow/reports.ts'
 import { InspectError } from '../api.ts'
-import { SharedResults } from '../shared-results.ts'
+import { SharedResults } from '../questions/shared-results.ts'
 import type {
   ActorLabel,
   ActorsQuery,

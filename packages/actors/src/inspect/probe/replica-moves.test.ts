@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { receiver } from '../../hosting/host.ts'
 import { declareDataHost } from '../../hosting/nodes/data-hosts.ts'
 import { simulateNodes } from '../../testing/index.ts'
-import { MOVE_LEASE_MS } from '../follow-move.ts'
+import { MOVE_LEASE_MS } from '../actions/follow-move.ts'
 import { ReplicaMoves } from './replica-moves.ts'
 
 test('ReplicaMoves joins a running move, and aborts it once nobody renews it', () =>

@@ -8,7 +8,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { ReplicaMoveOptions } from '../../hosting/nodes/data-hosts.ts'
 import type { NodeMaintenance } from '../../hosting/nodes/node-maintenance.ts'
 import { InspectError } from '../api.ts'
-import { MOVE_LEASE_MS } from '../follow-move.ts'
+import { MOVE_LEASE_MS } from '../actions/follow-move.ts'
 import type { MoveRow } from '../views.ts'
 import type { ProbedThread } from './thread.ts'
 

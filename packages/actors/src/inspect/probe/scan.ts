@@ -9,7 +9,7 @@ import type { Protocol } from '../../core/behaviors/protocol.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import { inspectionOf } from '../../hosting/inspectable.ts'
-import { Ranking } from '../ranking.ts'
+import { Ranking } from './ranking.ts'
 import { isInternal, mentions } from './labels.ts'
 import type { ProbedThread } from './thread.ts'
 

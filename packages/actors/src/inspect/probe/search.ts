@@ -12,7 +12,7 @@ import { PersistentThread } from '../../persistent/thread.ts'
 import { type BulkChange, type ChangedPage, changePage, type PageRequest } from '../../workflow/retries/bulk.ts'
 import { RUN_FIELDS } from '../../workflow/run-index.ts'
 import { InspectError } from '../api.ts'
-import { parseConditions } from '../conditions.ts'
+import { parseConditions } from './conditions.ts'
 import type { KeyRow, RunRow, SearchedView } from '../views.ts'
 import { isWorkflow, summaryOf } from './runs.ts'
 

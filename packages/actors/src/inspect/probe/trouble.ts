@@ -6,8 +6,8 @@ import { groupIndex } from '../../persistent/indexes/group-index.ts'
 import { storeOf } from '../../persistent/store-of.ts'
 import { limiterKey, PAUSED_STATUS } from '../../workflow/limits/limiter-protocol.ts'
 import { StepFailed } from '../../workflow/status.ts'
-import { parseConditions } from '../conditions.ts'
-import { MAX_PROBLEMS_OF_KIND } from '../problems.ts'
+import { parseConditions } from './conditions.ts'
+import { MAX_PROBLEMS_OF_KIND } from '../problems/problems.ts'
 import { isWorkflow, runSummary } from './runs.ts'
 
 const MAX_COUNTED_WITHOUT_INDEX = 1_000

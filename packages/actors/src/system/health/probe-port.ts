@@ -56,7 +56,7 @@ export class ProbePort {
   }
   /** Returns the lines that say who waits for what, on all threads. */
   async describeWaits(): Promise<string[]> {
-    return (await import('../../inspect/waits-view.ts')).describeWaitsOf(this.shared)
+    return (await import('../../inspect/views/waits-view.ts')).describeWaitsOf(this.shared)
   }
   close(): void {
     this.endpoint.close()

@@ -3,7 +3,7 @@
 // Invariant: each sample counts once, for the innermost of the user's functions on its stack. So the time of a library
 // or of a built-in counts for the function that has called it.
 import { findSourceMap } from 'node:module'
-import { isUsersFile, pathOf, type UserFrame } from '../runtime/threads/thread-inspector.ts'
+import { isUsersFile, pathOf, type UserFrame } from '../../runtime/threads/thread-inspector.ts'
 
 /** What this file reads of a `.cpuprofile`. Times are in µs, and the lines of a `callFrame` count from 0. */
 export interface CpuProfile {

@@ -1,13 +1,13 @@
 // The actions on the runs of workflows: on one run, or on all that match a search.
 //
 // Invariant: only a run that the store has is called, so a misspelt key starts nothing.
-import { type BulkChange, changeAllPages } from '../workflow/retries/bulk.ts'
+import { type BulkChange, changeAllPages } from '../../workflow/retries/bulk.ts'
 import { callHandler, nameOfKey } from './actor-actions.ts'
-import { type ActionInput, type ActionResult, type Done, InspectError } from './api.ts'
-import type { Cluster } from './cluster.ts'
-import { plural } from './format.ts'
-import type { StoreReader } from './store-reader.ts'
-import type { KeyTarget } from './views.ts'
+import { type ActionInput, type ActionResult, type Done, InspectError } from '../api.ts'
+import type { Cluster } from '../questions/cluster.ts'
+import { plural } from '../format.ts'
+import type { StoreReader } from '../questions/store-reader.ts'
+import type { KeyTarget } from '../views.ts'
 
 /** Enough to tell `true` from `false` in a run's reply. */
 const BOOLEAN_CHARS = 5

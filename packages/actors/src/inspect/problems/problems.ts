@@ -3,12 +3,12 @@
 // Invariants:
 // - A healthy system has no problems, also under even load.
 // - Each problem names a subject that a view shows and an action takes.
-import { HEAP_MARKS } from '../core/heap-marks.ts'
-import { withoutWrappers } from '../persistent/renamed-groups.ts'
-import type { UnlistedRuns } from '../workflow/reports.ts'
-import { duration, percent } from './format.ts'
-import { describeBlock } from './node-views.ts'
-import type { TroubleWire } from './probe/trouble.ts'
+import { HEAP_MARKS } from '../../core/heap-marks.ts'
+import { withoutWrappers } from '../../persistent/renamed-groups.ts'
+import type { UnlistedRuns } from '../../workflow/reports.ts'
+import { duration, percent } from '../format.ts'
+import { describeBlock } from '../views/node-views.ts'
+import type { TroubleWire } from '../probe/trouble.ts'
 import { error, shown, warning } from './problem.ts'
 import { replicaProblems } from './replica-problems.ts'
 import { ofRuns, problemsOfGroup, problemsOfUnlisted } from './run-problems.ts'
@@ -25,7 +25,7 @@ import type {
   ReaderRow,
   ReplicaSafety,
   Subject,
-} from './views.ts'
+} from '../views.ts'
 
 export const MAX_PROBLEMS_OF_KIND = 5
 /** An actor is hot if it keeps this share of a thread busy. */

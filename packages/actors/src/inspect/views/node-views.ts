@@ -1,12 +1,12 @@
 // The view `nodes`: the members as this node knows them, with what each one reports of its process, threads and links.
 //
 // Invariant: a blocked thread has a row too. Its figures come from shared memory, which its hub reads.
-import { displayActor } from '../core/actors/display-names.ts'
-import type { MemberWire } from '../runtime/hub/inspection.ts'
-import type { ThreadAnswerWire } from '../runtime/inspection/node-agent.ts'
-import { type AnswerTo, type Cluster, hasEnded } from './cluster.ts'
-import { withoutLogins } from './value-text.ts'
-import type { LinkRow, NodeRow, NodesView, ThreadRow } from './views.ts'
+import { displayActor } from '../../core/actors/display-names.ts'
+import type { MemberWire } from '../../runtime/hub/inspection.ts'
+import type { ThreadAnswerWire } from '../../runtime/inspection/node-agent.ts'
+import { type AnswerTo, type Cluster, hasEnded } from '../questions/cluster.ts'
+import { withoutLogins } from '../value-text.ts'
+import type { LinkRow, NodeRow, NodesView, ThreadRow } from '../views.ts'
 
 export async function nodesView(cluster: Cluster): Promise<Omit<NodesView, 'at'>> {
   const { majority, members } = await cluster.members()

@@ -1,9 +1,9 @@
 // Reads an operator's search, such as `customer=ann total>=100 endedAt>-2h`, as a query of an index. Pure.
 //
 // Invariant: a search may choose what is deleted, so text that is not understood is refused, and never left out.
-import type { Where } from '../persistent/indexes/find-keys.ts'
-import type { ValueType } from '../store/index-values.ts'
-import { InspectError } from './api.ts'
+import type { Where } from '../../persistent/indexes/find-keys.ts'
+import type { ValueType } from '../../store/index-values.ts'
+import { InspectError } from '../api.ts'
 
 const CONDITION = /\s*(\w+)\s*(>=|<=|\^=|[=<>])\s*(?:"((?:[^"]|"")*)"|([^\s"=<>][^\s"]*))(?:\s+|$)/gy
 const OPERATORS: Readonly<Record<string, string>> = { '>': 'gt', '>=': 'gte', '<': 'lt', '<=': 'lte', '^=': 'prefix' }

@@ -3,10 +3,10 @@
 // Invariants:
 // - The view `groups` decides nothing about a majority. It sees only running replicas, and so misjudges a key that wakes.
 // - Each advice, followed to the letter, ends its problem (test/maintenance).
-import type { ReplicaHealth } from '../hosting/nodes/data-hosts.ts'
-import { count, plural } from './format.ts'
+import type { ReplicaHealth } from '../../hosting/nodes/data-hosts.ts'
+import { count, plural } from '../format.ts'
 import { error, shown, warning } from './problem.ts'
-import type { GroupRow, Problem, ReplicaSafety, Subject } from './views.ts'
+import type { GroupRow, Problem, ReplicaSafety, Subject } from '../views.ts'
 
 const MAX_REPLICA_LAG = 1_000
 const ALL_GROUPS: Subject = { kind: 'group', group: '' }

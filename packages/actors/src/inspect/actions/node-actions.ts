@@ -4,15 +4,15 @@
 // answers expels itself, and a silent one is removed by the voters once its leases have run out.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Left } from '../core/cluster/left-behind.ts'
-import { dataPath } from '../disk/data-path.ts'
-import { gapsOf } from '../hosting/backup.ts'
-import type { MembersWire } from '../runtime/hub/inspection.ts'
-import { Endpoint } from '../runtime/inspection/endpoint.ts'
-import { type ActionResult, type Done, InspectError } from './api.ts'
-import { type Cluster, errorOf, hasEnded } from './cluster.ts'
-import { plural } from './format.ts'
-import { isInternal, labelOfId } from './probe/labels.ts'
+import type { Left } from '../../core/cluster/left-behind.ts'
+import { dataPath } from '../../disk/data-path.ts'
+import { gapsOf } from '../../hosting/backup.ts'
+import type { MembersWire } from '../../runtime/hub/inspection.ts'
+import { Endpoint } from '../../runtime/inspection/endpoint.ts'
+import { type ActionResult, type Done, InspectError } from '../api.ts'
+import { type Cluster, errorOf, hasEnded } from '../questions/cluster.ts'
+import { plural } from '../format.ts'
+import { isInternal, labelOfId } from '../probe/labels.ts'
 
 /** A drain has 30 s, and then reports what is left. */
 const DRAIN_TIMEOUT_MS = 40_000

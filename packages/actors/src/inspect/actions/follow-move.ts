@@ -1,7 +1,7 @@
 // Follows a decommission or a rebalance to its end, for the inspector and for the command.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { InspectError, type Inspector, type MoveRow, type ReplicasMoved } from './api.ts'
-import { plural } from './format.ts'
+import { InspectError, type Inspector, type MoveRow, type ReplicasMoved } from '../api.ts'
+import { plural } from '../format.ts'
 
 /** A node aborts a move when nobody has asked for its progress for this long. */
 export const MOVE_LEASE_MS = 15_000

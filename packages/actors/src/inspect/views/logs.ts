@@ -4,10 +4,10 @@
 // - A follower that is slow holds no memory: it skips lines, and is told so.
 // - The lines of one poll are ordered by their nodes' clocks.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { MemberWire } from '../runtime/hub/inspection.ts'
-import type { LogLine, LogOptions } from './api.ts'
-import type { Cluster } from './cluster.ts'
-import type { LogLineWire } from './probe/event-log.ts'
+import type { MemberWire } from '../../runtime/hub/inspection.ts'
+import type { LogLine, LogOptions } from '../api.ts'
+import type { Cluster } from '../questions/cluster.ts'
+import type { LogLineWire } from '../probe/event-log.ts'
 
 const POLL_INTERVAL_MS = 250
 const MAX_RECENT_LINES = 200

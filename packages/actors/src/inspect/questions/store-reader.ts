@@ -5,12 +5,12 @@
 //   own, and no working link to it.
 // - A store that is known to be silent gets no query, so watchers add nothing to its trouble.
 // - A view that lacks the store's part has an entry in `unanswered`.
-import { messageOf } from '../core/errors.ts'
-import { describeUnanswered, InspectError } from './api.ts'
+import { messageOf } from '../../core/errors.ts'
+import { describeUnanswered, InspectError } from '../api.ts'
 import type { AnswerTo, ArgsOf, Cluster, ProbeQuestion, ThreadPlace } from './cluster.ts'
 import { SharedResults } from './shared-results.ts'
-import { withoutLogins } from './value-text.ts'
-import type { Unanswered } from './views.ts'
+import { withoutLogins } from '../value-text.ts'
+import type { Unanswered } from '../views.ts'
 
 /** How long all queries of one view or action may take together. */
 const STORE_TIMEOUT_MS = 5_000

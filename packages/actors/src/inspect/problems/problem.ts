@@ -1,6 +1,6 @@
 // Makes the entries of the view `problems`.
-import { clip } from './value-text.ts'
-import type { Problem, ProblemKind, Subject } from './views.ts'
+import { clip } from '../value-text.ts'
+import type { Problem, ProblemKind, Subject } from '../views.ts'
 
 const MAX_SHOWN_CHARS = 200
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import type { InspectedReplica } from '../hosting/inspectable.ts'
-import type { Cluster } from './cluster.ts'
+import type { InspectedReplica } from '../../hosting/inspectable.ts'
+import type { Cluster } from '../questions/cluster.ts'
 import { groupsView } from './group-views.ts'
-import { chosenReplicas, sickGroups } from './probe/contributions.ts'
+import { chosenReplicas, sickGroups } from '../probe/contributions.ts'
 
 const NODES = ['a', 'b', 'c']
 const GROUPS = Array.from({ length: 2_000 }, (_, i) => `seat/${i}`)

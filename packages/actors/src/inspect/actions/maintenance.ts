@@ -2,14 +2,14 @@
 //
 // Invariant: the work goes to the node that has imported the most hosts, so the dashboard's own node needs none. That
 // node refuses if it lacks one (system/cluster/maintenance.ts).
-import { supports } from '../core/peers/release.ts'
-import { describeUnanswered, type Done, InspectError, type Inspector, type ReplicasMoved } from './api.ts'
-import type { Cluster, ThreadPlace } from './cluster.ts'
+import { supports } from '../../core/peers/release.ts'
+import { describeUnanswered, type Done, InspectError, type Inspector, type ReplicasMoved } from '../api.ts'
+import type { Cluster, ThreadPlace } from '../questions/cluster.ts'
 import { followMove } from './follow-move.ts'
-import { plural } from './format.ts'
-import { DEFAULT_LIMIT } from './inputs.ts'
-import { safetyIn } from './replica-problems.ts'
-import type { CanStopView, MoveView, ReplicasView, ReplicatedKeysView, Views } from './views.ts'
+import { plural } from '../format.ts'
+import { DEFAULT_LIMIT } from '../inputs.ts'
+import { safetyIn } from '../problems/replica-problems.ts'
+import type { CanStopView, MoveView, ReplicasView, ReplicatedKeysView, Views } from '../views.ts'
 
 /** How long a node may take to ask all others about their replicas. A client gives a view 15 s. */
 const SURVEY_TIMEOUT_MS = 9_000

@@ -2,12 +2,12 @@
 //
 // Invariant: all of it is read from the actors' states, without a message to them. So it is there when a group has no
 // majority, and a view adds nothing to a replicated log.
-import type { InspectedCopies, InspectedReplica } from '../hosting/inspectable.ts'
-import type { Cluster, ThreadPlace } from './cluster.ts'
-import { allUnanswered } from './format.ts'
-import { DEFAULT_LIMIT } from './inputs.ts'
-import { GROUP_BUCKETS, type SickGroupsWire } from './probe/contributions.ts'
-import { withoutLogins } from './value-text.ts'
+import type { InspectedCopies, InspectedReplica } from '../../hosting/inspectable.ts'
+import type { Cluster, ThreadPlace } from '../questions/cluster.ts'
+import { allUnanswered } from '../format.ts'
+import { DEFAULT_LIMIT } from '../inputs.ts'
+import { GROUP_BUCKETS, type SickGroupsWire } from '../probe/contributions.ts'
+import { withoutLogins } from '../value-text.ts'
 import type {
   GroupRow,
   GroupsView,
@@ -17,7 +17,7 @@ import type {
   ReplicaRow,
   ShardedGroupRow,
   ShardsView,
-} from './views.ts'
+} from '../views.ts'
 
 /** About how many groups are read in search of those that lack a replica. */
 const MAX_SUSPECTED_GROUPS = 500

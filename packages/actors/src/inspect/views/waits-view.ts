@@ -1,12 +1,19 @@
 // The view of who waits for what: merges the threads' rows, and numbers the channels that those name.
 //
 // Invariant: a channel's number holds within one view. Its waiters are counted on all threads that have answered.
-import type { SharedSystem } from '../runtime/threads/shared-system.ts'
-import { Cluster } from './cluster.ts'
-import { describeChannel, describeWaiter, describeWaitsFor, MAX_CHANNELS_OF_ROW, plural, threadName } from './format.ts'
-import { DEFAULT_LIMIT } from './inputs.ts'
-import { byWait } from './probe/waits.ts'
-import type { ListQuery, Views } from './views.ts'
+import type { SharedSystem } from '../../runtime/threads/shared-system.ts'
+import { Cluster } from '../questions/cluster.ts'
+import {
+  describeChannel,
+  describeWaiter,
+  describeWaitsFor,
+  MAX_CHANNELS_OF_ROW,
+  plural,
+  threadName,
+} from '../format.ts'
+import { DEFAULT_LIMIT } from '../inputs.ts'
+import { byWait } from '../probe/waits.ts'
+import type { ListQuery, Views } from '../views.ts'
 
 type WaitsView = Omit<Views['waits']['result'], 'at'>
 

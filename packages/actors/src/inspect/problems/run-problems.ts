@@ -1,11 +1,11 @@
 // The problems of workflows and indexes. A pure function of what the store and the threads report.
 //
 // Invariant: many runs with the same trouble are one problem, which leads to their list.
-import type { UnlistedRuns } from '../workflow/reports.ts'
-import { count as counted, plural } from './format.ts'
-import type { RunSet, TroubleWire } from './probe/trouble.ts'
-import { shownText } from './value-text.ts'
-import type { Problem, ProblemKind } from './views.ts'
+import type { UnlistedRuns } from '../../workflow/reports.ts'
+import { count as counted, plural } from '../format.ts'
+import type { RunSet, TroubleWire } from '../probe/trouble.ts'
+import { shownText } from '../value-text.ts'
+import type { Problem, ProblemKind } from '../views.ts'
 
 const shown = (text: string): string => shownText(text, 200)
 const RETRY_ADVICE = 'Fix the cause and retry, or delete what needs no retry.'

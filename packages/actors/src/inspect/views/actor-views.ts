@@ -1,12 +1,12 @@
 // The views of behaviors and actors. Each thread ranks its own actors, and this merges their lists.
 //
 // Invariant: no list of all actors is ever made, on any thread.
-import { InspectError } from './api.ts'
-import { type Cluster, type ThreadPlace, unansweredOf } from './cluster.ts'
-import { allUnanswered } from './format.ts'
-import { DEFAULT_LIMIT } from './inputs.ts'
-import { scoreOf } from './probe/actors.ts'
-import { labelOfId } from './probe/labels.ts'
+import { InspectError } from '../api.ts'
+import { type Cluster, type ThreadPlace, unansweredOf } from '../questions/cluster.ts'
+import { allUnanswered } from '../format.ts'
+import { DEFAULT_LIMIT } from '../inputs.ts'
+import { scoreOf } from '../probe/actors.ts'
+import { labelOfId } from '../probe/labels.ts'
 import type {
   ActorDetail,
   ActorLabel,
@@ -19,7 +19,7 @@ import type {
   Target,
   Traffic,
   Unanswered,
-} from './views.ts'
+} from '../views.ts'
 
 const sum = <T>(all: readonly T[], of: (one: T) => number): number => all.reduce((total, one) => total + of(one), 0)
 const totalOf = (all: readonly (Load & { readonly faults: number })[]): Load & { readonly faults: number } => ({

@@ -3,15 +3,15 @@
 // Invariants:
 // - Lists are pages by key. Only the counts read all keys, and they are shared for longer the longer they take.
 // - A store that is down makes a view incomplete, and an action fail.
-import type { MessageId } from '../store/contract.ts'
-import { discardThroughActor, nameOfKey } from './actor-actions.ts'
-import { type ActionInput, type Done, InspectError } from './api.ts'
-import type { Cluster } from './cluster.ts'
-import { DEFAULT_LIMIT } from './inputs.ts'
-import { RUN_STATUSES } from './probe/runs.ts'
-import type { FoundWire } from './probe/search.ts'
-import type { StuckRun, Symptoms } from './problems.ts'
-import type { Answered, Ask, StoreReader } from './store-reader.ts'
+import type { MessageId } from '../../store/contract.ts'
+import { discardThroughActor, nameOfKey } from '../actions/actor-actions.ts'
+import { type ActionInput, type Done, InspectError } from '../api.ts'
+import type { Cluster } from '../questions/cluster.ts'
+import { DEFAULT_LIMIT } from '../inputs.ts'
+import { RUN_STATUSES } from '../probe/runs.ts'
+import type { FoundWire } from '../probe/search.ts'
+import type { StuckRun, Symptoms } from '../problems/problems.ts'
+import type { Answered, Ask, StoreReader } from '../questions/store-reader.ts'
 import type {
   KeysQuery,
   KeysView,
@@ -29,7 +29,7 @@ import type {
   StoredView,
   Target,
   View,
-} from './views.ts'
+} from '../views.ts'
 
 /** How long the view `problems` waits for the store. Its other problems must not wait long. */
 const SICK_TIMEOUT_MS = 2_000

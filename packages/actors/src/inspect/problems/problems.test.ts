@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { problemsOf, type Symptoms } from './problems.ts'
-import type { ActorRow, BehaviorRow, GroupRow, NodeRow, Problem, ReplicaRow, ReplicaSafety } from './views.ts'
+import type { ActorRow, BehaviorRow, GroupRow, NodeRow, Problem, ReplicaRow, ReplicaSafety } from '../views.ts'
 
 const node: NodeRow = {
   ...{

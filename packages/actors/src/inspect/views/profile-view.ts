@@ -2,12 +2,12 @@
 //
 // Invariant: a thread that gives no profile is named in `unanswered`, and delays the others by seconds at most.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { messageOf } from '../core/errors.ts'
-import { type InspectedThread, inspectThreads, runningFrame } from '../runtime/threads/thread-inspector.ts'
-import { InspectError } from './api.ts'
-import type { Cluster } from './cluster.ts'
+import { messageOf } from '../../core/errors.ts'
+import { type InspectedThread, inspectThreads, runningFrame } from '../../runtime/threads/thread-inspector.ts'
+import { InspectError } from '../api.ts'
+import type { Cluster } from '../questions/cluster.ts'
 import { type CpuProfile, type UserFunction, userFunctions } from './cpu-profile.ts'
-import type { Unanswered, Views } from './views.ts'
+import type { Unanswered, Views } from '../views.ts'
 
 const DEFAULT_SECONDS = 5
 /** How long a thread may take to start or stop its profile. */

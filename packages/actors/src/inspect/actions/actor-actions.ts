@@ -1,9 +1,9 @@
 // The actions on actors, replicas and locks. Each finds the actor's thread, and has its probe act.
 //
 // Invariant: an action is sent once, and never repeated. After a timeout nobody knows whether it has taken effect.
-import { messageOf } from '../core/errors.ts'
-import type { Discarded } from '../persistent/messages/discard.ts'
-import { locate, type Located, nameOfTarget } from './actor-views.ts'
+import { messageOf } from '../../core/errors.ts'
+import type { Discarded } from '../../persistent/messages/discard.ts'
+import { locate, type Located, nameOfTarget } from '../views/actor-views.ts'
 import {
   type ActionInput,
   type ActionResult,
@@ -11,9 +11,9 @@ import {
   describeUnanswered,
   type Done,
   InspectError,
-} from './api.ts'
-import type { Cluster, ThreadPlace } from './cluster.ts'
-import type { KeyTarget, MessageTarget, Target, ValueText } from './views.ts'
+} from '../api.ts'
+import type { Cluster, ThreadPlace } from '../questions/cluster.ts'
+import type { KeyTarget, MessageTarget, Target, ValueText } from '../views.ts'
 
 /** Calls and moves have their own deadlines, which are shorter unless the program has raised them. */
 const ACTION_TIMEOUT_MS = 30_000
