@@ -1,16 +1,22 @@
-// The services that hosts need from their thread. `receiver` (host.ts) gives them the thread's Core, which has them.
-import type { ClusterThread } from '../core/cluster/thread.ts'
-import type { Address } from '../core/actors/address.ts'
-import type { NumberedMessage } from '../core/messaging/once.ts'
-import type { Cell } from '../core/turns/cell.ts'
+// The services that hosts, and the folders that build on them, need from their thread. `receiver` (host.ts) returns it.
+//
+// The compiler checks that a thread has them where a system hands out its own (system/local-system.ts).
+import type { ActorCalls } from '../core/thread/actor-calls.ts'
+import type { CalledThread } from '../core/thread/call-schemas.ts'
+import type { HeaderOf, StepSpan, TraceHeaders } from '../core/trace.ts'
 
-export interface HostingThread extends ClusterThread {
-  readonly calls: ClusterThread['calls'] & {
-    /** Sends a numbered tell, which its receiver takes once however many replicas send it. */
-    once(to: Address, message: NumberedMessage, sender: Cell | undefined): void
-  }
-  readonly outbound: ClusterThread['outbound'] & {
+export interface HostingThread extends CalledThread {
+  readonly calls: ActorCalls
+  readonly outbound: CalledThread['outbound'] & {
     /** Encodes `args` once for all the messages that `send` sends with them. */
     broadcast(args: readonly unknown[], send: () => void): void
   }
+  /** Set when the thread first uses the store. */
+  storeClient: CalledThread['storeClient']
+  /** Calls `send` within the trace that a request's headers name. */
+  inTrace<T>(header: HeaderOf, send: () => T): T
+  /** The W3C headers of the active trace. */
+  traceHeaders(): TraceHeaders
+  /** Calls `work` in a span for one attempt of a workflow's step, if the run belongs to a trace. */
+  inStepSpan(trace: TraceHeaders | undefined, step: StepSpan, work: () => Promise<unknown>): Promise<unknown>
 }

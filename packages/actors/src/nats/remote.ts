@@ -29,7 +29,7 @@ import {
   messageOf,
 } from '../core/errors.ts'
 import { addTraits } from '../core/behaviors/traits.ts'
-import type { Core } from '../core/thread/core.ts'
+import type { HostingThread } from '../hosting/thread.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
@@ -68,7 +68,7 @@ interface RemoteResponse {
 
 /** One thread's client for calls to other clusters, with its own NATS connection. */
 class RemoteClusterClient {
-  readonly #core: Core
+  readonly #core: HostingThread
   readonly #from: string
   readonly #settings: NatsSettings
   #connection: Promise<NatsConnection> | undefined

@@ -2,7 +2,7 @@
 //
 // Invariant: only certain cases count as an actor's. A program may reach its `createSystem` long after it has loaded.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { Core } from '../core/thread/core.ts'
+import type { ChannelThread } from '../core/channels/thread.ts'
 import { awaitsOwnPromise } from '../core/thread/waiting.ts'
 import { callTracking, isLoadingModule, NO_SYSTEM_IN_CALL } from '../runtime/modules/host-mark.ts'
 import { nodeFlags } from '../runtime/modules/node-flags.ts'
@@ -14,7 +14,7 @@ const hasCheapContext =
   nodeFlags(/--no-async-context-frame/g).length === 0
 
 /** Call it right before the platform is created, whose async context all turns inherit. */
-export function trackActorCode(coreOf: () => Core): void {
+export function trackActorCode(coreOf: () => ChannelThread): void {
   if (hasCheapContext) {
     const context = new AsyncLocalStorage<boolean>()
     context.enterWith(true)

@@ -1,6 +1,6 @@
 // Implements the user's handle. Each method passes its call on to a part of the main thread (main-thread.ts).
 import { createRequire } from 'node:module'
-import type { Core } from '../core/thread/core.ts'
+import type { HostingThread } from '../hosting/thread.ts'
 import type { Drained } from '../core/cluster/leave.ts'
 import type { CloseOptions } from '../core/supervision/close.ts'
 import { InvalidCall, SystemClosed } from '../core/errors.ts'
@@ -99,7 +99,7 @@ export class LocalSystem extends SystemScope implements Methods<System> {
   async [links](): ReturnType<Linked[typeof links]> {
     return (await this.#main.cluster?.unconfirmed()) ?? []
   }
-  [scopeOwner](): Core {
+  [scopeOwner](): HostingThread {
     return this.#main.core
   }
   get [observeEvents](): ObserveEvents {

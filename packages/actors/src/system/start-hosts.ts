@@ -1,6 +1,6 @@
 // Starts the worker threads of a system, and reports their losses, replacements and blocked turns.
 import { startBalancing } from '../core/balance/rounds.ts'
-import type { Core } from '../core/thread/core.ts'
+import type { TurnThread } from '../core/turns/thread.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
 import { inMessage } from '../core/actors/display-names.ts'
 import { describeTurn } from '../core/turns/current-turn.ts'
@@ -63,7 +63,7 @@ export function watchHosts({ core, platform, settings }: MainThread, hosts: Host
 }
 
 /** Makes the error for a thread that was terminated because it was blocked. */
-function blockedError(core: Core, { ms, turn, isLoading }: BlockedReport): Error {
+function blockedError(core: TurnThread, { ms, turn, isLoading }: BlockedReport): Error {
   const { actor, method } = describeTurn(core, turn)
   const where = actor === undefined ? '' : ` in ${inMessage(actor, method)}`
   const hint = isLoading

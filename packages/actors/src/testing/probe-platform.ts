@@ -1,7 +1,7 @@
 // The platform of a probe's core: one thread that sends nothing, with a clock that the test controls.
 //
 // Invariant: frames to other threads are discarded. probe.ts records messages before they become frames.
-import type { Core } from '../core/thread/core.ts'
+import type { TurnThread } from '../core/turns/thread.ts'
 import type { FrameCodec } from '../core/platform.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
 import { OffloadingInPlace } from './simulation/offloading-in-place.ts'
@@ -22,7 +22,7 @@ export interface Fault {
 }
 
 /** The actor runtime (core) of a probe, which runs one actor in a test, as its `ProbePlatform` sees it. */
-interface ProbeCoreView extends Core {
+interface ProbeCoreView extends TurnThread {
   readonly faults: Fault[]
   runInPlace(): void
 }

@@ -20,7 +20,7 @@ import {
   UnknownMethod,
 } from '../core/errors.ts'
 import { Extra } from '../core/turns/extra.ts'
-import type { Core } from '../core/thread/core.ts'
+import type { SupervisionThread } from '../core/supervision/thread.ts'
 import { serializerKey, type Serializer } from '../core/values/copy.ts'
 import type { Ref } from '../api/ref.ts'
 import { toRefusal } from '../core/values/declared-refusals.ts'
@@ -91,7 +91,7 @@ class StubRef extends ActorRef {
   override async stop(): Promise<void> {
     const { watchers } = (this.address.cell as Cell).extra!
     for (const watcher of watchers?.values() ?? []) {
-      ;(watcher.core as Core).calls.ended(watcher, { actor: this.id, why: 'stopped' })
+      ;(watcher.core as SupervisionThread).calls.ended(watcher, { actor: this.id, why: 'stopped' })
     }
     watchers?.clear()
   }

@@ -5,7 +5,8 @@
 import type { Address } from '../actors/address.ts'
 import { type Ask, Chain, type From } from '../actors/ask.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
-import type { Core } from './core.ts'
+import type { ActorCalls } from './actor-calls.ts'
+import type { ClusterThread } from '../cluster/thread.ts'
 import type { Undelivered } from '../actors/dead-letters.ts'
 import { CHANNEL_WORDS, ChannelFrame, CLAIM, CLAIM_WORDS, ENDS, readChannelFrame } from '../frames/channel-frame.ts'
 import { type PackedError, type TroupeError, unpackError } from '../errors.ts'
@@ -24,8 +25,12 @@ import { SHARES } from '../platform.ts'
 /** A channel's string of up to this size is decoded as it arrives, which costs less than a buffer for its bytes. */
 const MAX_EAGER_STRING_BYTES = 1024
 
+interface InboundThread extends ClusterThread {
+  readonly calls: ClusterThread['calls'] & Pick<ActorCalls, 'allows' | 'receive'>
+}
+
 export class Inbound {
-  readonly #core: Core
+  readonly #core: InboundThread
   readonly #parcels = new Parcels()
   readonly #channelFrame = new ChannelFrame()
   /**
@@ -37,7 +42,7 @@ export class Inbound {
   #lastLow = 0
   #lastHigh = 0
 
-  constructor(core: Core) {
+  constructor(core: InboundThread) {
     this.#core = core
   }
 

@@ -10,7 +10,7 @@ import { isAnchor } from '../context/goroutine-group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
 import type { WaitNode } from '../turns/cancellation/waits.ts'
-import type { Core } from './core.ts'
+import type { ChannelThread } from '../channels/thread.ts'
 import { isGroupProxy, isSettled } from '../groups/groups.ts'
 import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { TaskWait } from '../context/task-wait.ts'
@@ -41,7 +41,7 @@ interface Entry {
 const MAX_LISTED_WAITS = 4
 const UNCERTAIN = 'a promise of its own, or a wait of *'
 
-export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
+export function listWaiting(core: ChannelThread, nameOf: NameOf): Waiting[] {
   const asks = asksBySender(core)
   return [...core.directory].flatMap(cell => {
     const turns = openTurns(cell)
@@ -62,7 +62,7 @@ export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
 }
 
 /** What the code that belongs to no actor waits for, such as the main program. */
-export function waitsOutsideActors(core: Core, nameOf: NameOf): Omit<Waiting, 'cell'> {
+export function waitsOutsideActors(core: ChannelThread, nameOf: NameOf): Omit<Waiting, 'cell'> {
   return {
     method: '',
     ...summarize(entriesOf(core.channels.waitsOutsideActors, asksBySender(core).get(undefined), nameOf)),
@@ -70,7 +70,7 @@ export function waitsOutsideActors(core: Core, nameOf: NameOf): Omit<Waiting, 'c
 }
 
 /** True if an actor of this thread has a message to handle, or waits for a run or a piped promise. Goroutines do not count. */
-export function hasUnfinishedMessages({ directory }: Core): boolean {
+export function hasUnfinishedMessages({ directory }: ChannelThread): boolean {
   for (const cell of directory) {
     const { status, mailbox, extra } = cell
     if (extra?.run !== undefined) continue
@@ -88,13 +88,13 @@ function awaitsOnlyChannels(waits: readonly WaitNode[]): boolean {
 }
 
 /** True if any code on this thread waits for a channel. */
-export function waitsForChannel({ channels, directory }: Core): boolean {
+export function waitsForChannel({ channels, directory }: ChannelThread): boolean {
   const lists = [channels.waitsOutsideActors, ...Array.from(directory, ({ extra }) => extra?.waits ?? [])]
   return lists.some(waits => [...waits].some(wait => operationsOf(wait).length > 0))
 }
 
 /** True if a goroutine or a turn on this thread awaits a promise that Troupe does not know. */
-export function awaitsOwnPromise(core: Core): boolean {
+export function awaitsOwnPromise(core: ChannelThread): boolean {
   return listWaiting(core, ({ id }) => id).some(({ waitsFor }) => waitsFor.length === 0 || waitsFor[0] === UNCERTAIN)
 }
 
@@ -161,7 +161,7 @@ function describeAsk({ via, target, method, sender, chain }: Ask, nameOf: NameOf
 }
 
 /** An ask of an actor on this thread may be in no table. Only that actor's mailbox or turn has it then. */
-function asksBySender(core: Core): Map<string | undefined, Ask[]> {
+function asksBySender(core: ChannelThread): Map<string | undefined, Ask[]> {
   const asks = new Set<Ask>(core.asks)
   const collect = (_argument: unknown, from: From): boolean => {
     if (from instanceof Ask && !from.settled) asks.add(from)

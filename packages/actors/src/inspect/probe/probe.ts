@@ -9,7 +9,6 @@ import type { ActorRef } from '../../core/actors/ref.ts'
 import { WAKE } from '../../core/behaviors/built-in.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
-import type { Core } from '../../core/thread/core.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Backup } from '../../hosting/backup.ts'
 import type { Sends } from '../../hosting/host.ts'
@@ -189,7 +188,7 @@ export class ProbeQuestions {
   }
 
   waits(query: { search: string; limit: number }): WaitsWire {
-    return waitsOn(this.#core as Core, query)
+    return waitsOn(this.#core, query)
   }
 
   async sickGroups(query: Parameters<typeof sickGroups>[1]): Promise<SickGroupsWire> {

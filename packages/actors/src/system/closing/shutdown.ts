@@ -23,7 +23,7 @@ import { checkTimeout } from '../../core/option-checks.ts'
 import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../../core/supervision/close.ts'
 import { rejectAsks } from '../../core/supervision/shutdown.ts'
 import { type Deadline, stageTimes } from '../../core/supervision/stage-times.ts'
-import type { Core } from '../../core/thread/core.ts'
+import type { HostingThread } from '../../hosting/thread.ts'
 import { withTimeout } from '../../core/timeout.ts'
 import type { Sends } from '../../hosting/host.ts'
 import { dataHosts } from '../../hosting/nodes/data-hosts.ts'
@@ -67,7 +67,7 @@ export class Shutdown {
   cause: 'signal' | 'idle' | undefined
   /** True if a leave or a signal has cut a job, a shield or a step. */
   hasCutWork = false
-  readonly #core: Core
+  readonly #core: HostingThread
   readonly #process: ClosingProcess
   readonly #system: Sends
   readonly #cutOff: CutOff[] = []
@@ -77,7 +77,7 @@ export class Shutdown {
   #leaving: Promise<Drained> | undefined
   #closing: Promise<void> | undefined
 
-  constructor(core: Core, process: ClosingProcess, system: Sends) {
+  constructor(core: HostingThread, process: ClosingProcess, system: Sends) {
     this.#core = core
     this.#process = process
     this.#system = system

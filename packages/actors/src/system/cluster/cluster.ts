@@ -4,7 +4,7 @@
 // - Membership updates come from the hub, which users' code cannot block.
 // - The program receives membership events in the order in which they happened.
 // - An expelled node emits `expelled` and closes, because the other nodes have continued without it.
-import type { Core } from '../../core/thread/core.ts'
+import type { ClusterThread } from '../../core/cluster/thread.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
 import type { MemberState } from '../../core/membership/events.ts'
@@ -106,7 +106,7 @@ const UNCONFIRMED =
 export class Cluster implements ClusterMember {
   /** Called with the id of each member that the cluster has given up on. */
   onDown: ((node: string) => void) | undefined
-  readonly #core: Core
+  readonly #core: ClusterThread
   readonly #emit: (event: string, data: unknown) => void
   readonly #onExpelled: () => void
   /**
@@ -125,7 +125,7 @@ export class Cluster implements ClusterMember {
   #unconfirmedSince: number | undefined
 
   constructor(
-    core: Core,
+    core: ClusterThread,
     emit: (event: string, data: unknown) => void,
     expelled: () => void,
     lastHandoff: (others: readonly string[]) => Promise<void> | undefined = () => undefined,

@@ -1,5 +1,5 @@
 // The parts of a node's interface that every system has. They are apart from cluster.ts, which only a node loads.
-import type { Core } from '../../core/thread/core.ts'
+import type { ActorThread } from '../../core/actors/thread.ts'
 import type { Health } from './cluster.ts'
 import type { Unconfirmed } from '../../core/peers/node-settings.ts'
 
@@ -10,6 +10,6 @@ export interface Linked {
 }
 
 /** Returns the health of a process that is not a cluster node. */
-export function standaloneHealth({ phase: { isClosed, isLeaving } }: Core, isClosing: boolean): Health {
+export function standaloneHealth({ phase: { isClosed, isLeaving } }: ActorThread, isClosing: boolean): Health {
   return { member: !isClosed, majority: !isClosed, leaving: isClosing || isLeaving }
 }

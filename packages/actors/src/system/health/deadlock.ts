@@ -9,7 +9,7 @@
 // - A system that lets its process exit reports nothing. It releases the process, and Node.js judges the main thread.
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import { isMainThread } from 'node:worker_threads'
-import type { Core } from '../../core/thread/core.ts'
+import type { OffloadThread } from '../../core/offload/thread.ts'
 import { awaitsOwnPromise, waitsForChannel } from '../../core/thread/waiting.ts'
 import type { Endpoint } from '../../runtime/inspection/endpoint.ts'
 import { isInspected } from '../../runtime/threads/native.ts'
@@ -33,12 +33,12 @@ interface Rest {
 }
 
 /** Like `restOf`, but considers only the thread's actors, and not the timers and sockets of Node.js. */
-function restOfActors(core: Core): Rest | null {
+function restOfActors(core: OffloadThread): Rest | null {
   const since = (core.platform as NodePlatform).loop.idleSince
   return since === undefined || core.timers.size > 0 ? null : { since, waitsForChannel: waitsForChannel(core) }
 }
 
-export async function restOf(core: Core, isExact: boolean): Promise<Rest | null> {
+export async function restOf(core: OffloadThread, isExact: boolean): Promise<Rest | null> {
   const { loop } = core.platform as NodePlatform
   const rest = seemsQuiescent(1) ? restOfActors(core) : null
   if (rest === null) return null
@@ -47,7 +47,7 @@ export async function restOf(core: Core, isExact: boolean): Promise<Rest | null>
 }
 
 interface DeadlockWatchDeps {
-  readonly core: Core
+  readonly core: OffloadThread
   readonly endpoint: Endpoint
   readonly idleExit: IdleExit | undefined
   /** True for a node and for a system with a store. Other processes can wake those. */

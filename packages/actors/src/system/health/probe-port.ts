@@ -3,7 +3,7 @@
 //
 // Invariant: an event is recorded once, on the thread where it happened if that has a probe, or else on the main one.
 import { createRequire } from 'node:module'
-import type { Core } from '../../core/thread/core.ts'
+import type { ProbedThread } from '../../inspect/probe/thread.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import type * as probeModule from '../../inspect/probe/probe.ts'
 import type { Probe, SystemControl } from '../../inspect/probe/probe.ts'
@@ -32,7 +32,7 @@ export class ProbePort {
   #loading: Promise<Probe> | undefined
   #probe: Probe | undefined
 
-  constructor(shared: SharedSystem, core: Core, owner?: Owner) {
+  constructor(shared: SharedSystem, core: ProbedThread, owner?: Owner) {
     this.shared = shared
     this.#owner = owner
     const load = async (): Promise<Probe> => {

@@ -6,7 +6,7 @@
 import { CloseIncomplete } from '../../core/errors.ts'
 import { type Deadline, MIN_STORE_MS, stageTimes } from '../../core/supervision/stage-times.ts'
 import { withTimeout } from '../../core/timeout.ts'
-import type { Core } from '../../core/thread/core.ts'
+import type { HostingThread } from '../../hosting/thread.ts'
 
 /** A thread that does not answer within this time is blocked, and cannot drain. */
 const ANSWER_TIMEOUT_MS = 1_000
@@ -16,7 +16,7 @@ const ANSWER_TIMEOUT_MS = 1_000
  * error so far. Resolves with the error that the close must report.
  */
 export async function drainStore(
-  core: Core,
+  core: HostingThread,
   others: readonly number[],
   deadline: Deadline,
   incomplete: CloseIncomplete | undefined,
@@ -35,7 +35,7 @@ export async function drainStore(
 }
 
 /** Resolves with the number of another thread's unconfirmed commits, or with undefined if it is blocked or lost. */
-async function closeOn(core: Core, thread: number, ms: number): Promise<number | undefined> {
+async function closeOn(core: HostingThread, thread: number, ms: number): Promise<number | undefined> {
   const closed = core.calls.ask(thread, 'closeStore', [ms]).catch(() => {}) as Promise<number | undefined>
   const answered = core.calls.close(thread, { stage: 'progress' }).then(
     () => true,

@@ -12,7 +12,7 @@ import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import type { RootSpawnOptions, SpawnOptions } from '../../core/context/spawn.ts'
 import { describeValue, InvalidCall, MoveFailed } from '../../core/errors.ts'
 import { workLimitOf } from '../../core/supervision/settling.ts'
-import type { Core } from '../../core/thread/core.ts'
+import type { BalanceThread } from '../../core/balance/thread.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
@@ -121,7 +121,7 @@ export class Disturber {
 
   /** Moves an actor as `ref.move` does, but does not pin it. */
   #move(cell: Cell): void {
-    const core = cell.core as Core
+    const core = cell.core as BalanceThread
     const { platform, nodes, limits, handoffs } = core
     const { random } = this.#scheduler
     const local = Array.from({ length: platform.threads }, (_, thread) => platform.current(thread))

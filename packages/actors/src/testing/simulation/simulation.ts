@@ -9,7 +9,7 @@ import { EventEmitter } from 'eventemitter3'
 import { startBalancing } from '../../core/balance/rounds.ts'
 import { balanceSettings } from '../../core/balance/options.ts'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
-import type { Core } from '../../core/thread/core.ts'
+import type { HostingThread } from '../../hosting/thread.ts'
 import type { CloseOptions } from '../../core/supervision/close.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { SystemScope } from '../../core/context/scope.ts'
@@ -324,7 +324,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   remote(): never {
     throw new InvalidCall('remote: a simulated system has no other clusters; pass a ref to an actor that stands in')
   }
-  [scopeOwner](): Core {
+  [scopeOwner](): HostingThread {
     return this.#core
   }
   on<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this {
@@ -396,7 +396,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     }
     return threads[logicalThreads.current(n)]!
   }
-  get #core(): Core {
+  get #core(): HostingThread {
     return this.#world.threads[0]!.core
   }
 }

@@ -14,7 +14,7 @@ import { layersIn, type Named } from '../../core/behaviors/traits.ts'
 import { End } from '../../core/channels/ends.ts'
 import { messageOf } from '../../core/errors.ts'
 import { TIMED } from '../../core/frames/message.ts'
-import type { Core } from '../../core/thread/core.ts'
+import type { PeersThread } from '../../core/peers/thread.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { SimThread } from './thread.ts'
 
@@ -148,7 +148,7 @@ const PROBLEMS: { readonly [E in keyof Events]?: (data: Events[E]) => string | u
 }
 
 /** Names a thread: `2`, or `b/2` in a cluster. */
-export function placeOf({ threadIds }: Core, thread: number): string {
+export function placeOf({ threadIds }: PeersThread, thread: number): string {
   return threadIds.text(thread).replace(/~[^/]*/, '')
 }
 
