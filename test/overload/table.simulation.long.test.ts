@@ -20,7 +20,8 @@ for (const name of ['transaction-few', 'transaction-warm', 'transaction-cold'])
       })
 
 // The second half of such a flood has room for only 25 replies, so one seed says little. Behind a door, three threads
-// start transactions at once, which then need more time than shedding may leave them (docs/internals/overload.md).
+// start transactions at once, which then need more time than shedding may leave them
+// (packages/actors/src/core/turns/overload/README.md).
 test.for([
   ['ref', GOALS.get(10)!],
   ['door', 0.25],
