@@ -5,7 +5,7 @@ import { replicated } from '@troupe/paxos'
 import { describe, expect, test } from 'vitest'
 import { forkForTest, ON_SOURCES } from '../harness/processes.ts'
 import { hasNats, JETSTREAM, type NatsServer } from '../../packages/actors/test/fixtures/nats-server.ts'
-import { checkOut, missing, V0_1_0, V0_2_0 } from '../mixed/releases.ts'
+import { checkOut, missing, PREVIOUS, V0_1_0 } from '../mixed/releases.ts'
 import { root } from '../harness/run.ts'
 import { archiving, author } from './actors.ts'
 import type { Request } from './earlier-node.ts'
@@ -43,11 +43,11 @@ describe.skipIf(!hasNats || (await missing()) !== undefined)('with earlier relea
     }
   })
 
-  test('readers of 0.2.0 get what this release stores, also in parts', async () => {
+  test('readers of the previous release get what this one stores, also in parts', async () => {
     const server = await startServer(`max_payload: 64KB\n${JETSTREAM}`)
     const { system } = await startNode(server)
     const group = await system.spawn(replicated(author, { replicas: 1, durable: false }))
-    const earlier = await startEarlier(V0_2_0, server, 'b', newFolder())
+    const earlier = await startEarlier(PREVIOUS, server, 'b', newFolder())
     await (await system.spawn(author)).ask.note('plain')
     await group.ask.note('replicated')
     await expect.poll(() => earlier.ask('notes'), PATIENT).toEqual(['plain', 'replicated'])

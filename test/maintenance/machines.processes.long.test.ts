@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { ON_SOURCES, ProcessCluster, TestProcess } from '../harness/processes.ts'
 import type { Orders } from '../mixed/keys-node.ts'
-import { checkOut, missing, programs, V0_6_0 } from '../mixed/releases.ts'
+import { checkOut, missing, programs, PREVIOUS } from '../mixed/releases.ts'
 
 const KEYS = Number(process.env['KEYS'] ?? 1_000)
 const LONG = { timeout: 1_200 * Math.max(KEYS, 1_000) }
@@ -104,18 +104,22 @@ test('canStop lets all three nodes get empty disks in turn, and no write is lost
   expect(await machines.wrongKeys('a')).toEqual([])
 })
 
-test('canStop guards an update from 0.6.0 and a rollback, with old and empty disks', LONG, async ({ skip }) => {
-  const why = await missing()
-  if (why !== undefined) skip(why)
-  const machines = new Machines()
-  const old = await checkOut(join(machines.folder, 'old'), V0_6_0)
-  await machines.create(40, old)
-  await machines.restart('a', 'b', 'erased')
-  await machines.restart('b', 'c', 'kept')
-  await machines.restart('c', 'a', 'erased')
-  await machines.restart('a', 'b', 'erased', old, 'c')
-  await machines.restart('b', 'c', 'kept', old, 'c')
-  await machines.stop('c', 'kept')
-  await machines.start('c', old)
-  expect(await machines.wrongKeys('c')).toEqual([])
-})
+test(
+  'canStop guards an update from the previous release and a rollback, with old and empty disks',
+  LONG,
+  async ({ skip }) => {
+    const why = await missing()
+    if (why !== undefined) skip(why)
+    const machines = new Machines()
+    const old = await checkOut(join(machines.folder, 'old'), PREVIOUS)
+    await machines.create(40, old)
+    await machines.restart('a', 'b', 'erased')
+    await machines.restart('b', 'c', 'kept')
+    await machines.restart('c', 'a', 'erased')
+    await machines.restart('a', 'b', 'erased', old, 'c')
+    await machines.restart('b', 'c', 'kept', old, 'c')
+    await machines.stop('c', 'kept')
+    await machines.start('c', old)
+    expect(await machines.wrongKeys('c')).toEqual([])
+  },
+)

@@ -14,7 +14,7 @@ import {
 import { Authority } from '../../packages/actors/test/fixtures/link-certificates.ts'
 import { proxyTo } from '../../packages/actors/test/fixtures/internals.ts'
 import { ON_SOURCES, ProcessCluster, TestProcess } from '../harness/processes.ts'
-import { checkOut, missing, V0_2_0, V0_3_0, programs } from './releases.ts'
+import { checkOut, missing, PREVIOUS, V0_3_0, programs } from './releases.ts'
 
 const PATIENTLY = { timeout: 60_000, interval: 200 }
 const EXPELLED = 3
@@ -141,25 +141,25 @@ describe.skipIf(!hasPgBouncer)('on PostgreSQL', () => {
     await expect.poll(() => a.node.ask(['views']), PATIENTLY).toBe(2)
   })
 
-  test('nodes of 0.3.0 go on while a new one migrates the store, and restart on it', async ({ skip }) => {
+  test('a node of 0.3.0 goes on when a new one is refused, and that one starts when the old one has left', async ({
+    skip,
+  }) => {
     skip((await missing()) !== undefined)
     const cluster = new Counting((await startServer()).url)
-    const previous = await checkOut(join(cluster.folder, 'previous'), V0_3_0)
-    let running = await cluster.start('auto', previous)
-    await cluster.count(running)
-    for (const release of [programs, previous]) {
-      const next = await cluster.start('auto', release)
-      await expectHealth(next, { up: 2, majority: true })
-      await cluster.count(running, next)
-      expect(await running.ask(['leave'])).toBe('left')
-      await cluster.count((running = next))
-    }
+    const old = await cluster.start('auto', await checkOut(join(cluster.folder, 'old'), V0_3_0))
+    await cluster.count(old)
+    await expect(cluster.start({ auto: true, within: 10_000 })).rejects.toThrow('First update each node to 0.7.0')
+    await cluster.count(old)
+    expect(await old.ask(['leave'])).toBe('left')
+    await cluster.count(await cluster.start())
   })
 
-  test('a cluster of 0.2.0 with join and tls moves over in two deployments, and back', async ({ skip }) => {
+  test('a cluster of the previous release with join and tls moves over in two deployments, and back', async ({
+    skip,
+  }) => {
     skip((await missing()) !== undefined)
     const cluster = new Counting((await startServer()).url)
-    const previous = await checkOut(join(cluster.folder, 'previous'), V0_2_0)
+    const previous = await checkOut(join(cluster.folder, 'previous'), PREVIOUS)
     const authority = new Authority()
     onTestFinished(() => authority.close())
     const seeds = [`tcp://127.0.0.1:${await freePort()}`, `tcp://127.0.0.1:${await freePort()}`]

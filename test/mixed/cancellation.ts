@@ -1,32 +1,21 @@
 // An actor that waits until its signal aborts, and a caller that gives up. Also a goroutine whose child is on node a.
-//
-// Invariant: the last release loads this file too. It refuses the option `cancellable`, and so goes without it.
 import { after, behavior, type Context, goroutine, node, select, type System } from '@troupe/actors'
 
 const WORK_MS = 1_500
 const GIVE_UP_MS = 300
 
-const define = (rules: object) =>
-  behavior(import.meta, {
-    name: 'mixed.waiter',
-    state: () => ({ outcome: 'not started' }),
-    handlers: {
-      async work(ctx: Context<{ outcome: string }>) {
-        const waited = select({ finished: after(WORK_MS) }, { signal: ctx.signal })
-        ctx.state.outcome = (await waited.catch(() => ({ case: 'cancelled' }))).case
-      },
-      outcome: ctx => ctx.state.outcome,
+export const waiter = behavior(import.meta, {
+  name: 'mixed.waiter',
+  state: () => ({ outcome: 'not started' }),
+  handlers: {
+    async work(ctx: Context<{ outcome: string }>) {
+      const waited = select({ finished: after(WORK_MS) }, { signal: ctx.signal })
+      ctx.state.outcome = (await waited.catch(() => ({ case: 'cancelled' }))).case
     },
-    options: { work: rules },
-  })
-function defineWaiter(): ReturnType<typeof define> {
-  try {
-    return define({ cancellable: true })
-  } catch {
-    return define({})
-  }
-}
-export const waiter = defineWaiter()
+    outcome: ctx => ctx.state.outcome,
+  },
+  options: { work: { cancellable: true } },
+})
 
 /** Returns what becomes of a handler on the node `on` after an abort, and after a deadline. */
 export async function giveUp(system: System, on: string): Promise<string[]> {

@@ -10,8 +10,9 @@ export const router = behavior(import.meta, {
   handlers: { owner: ctx => ctx.state.owner('key') },
 })
 
-/** Spawns the actor here and tries to move it. Returns why that has failed, and what the actor answers afterwards. */
-export async function moveRing(system: System, to: string): Promise<[string | void, string]> {
+/** Spawns the actor here and moves it. Returns what it answers afterwards. */
+export async function moveRing(system: System, to: string): Promise<string> {
   const ref = await system.spawn(router)
-  return [await ref.move(node(to)).catch((error: Error) => error.message), await ref.ask.owner()]
+  await ref.move(node(to))
+  return await ref.ask.owner()
 }

@@ -9,10 +9,10 @@ import { checkOut, missing, programs, V0_2_0 } from './releases.ts'
 const NODES = ['a', 'b', 'c']
 const LEASE_MS = 40_000
 
-test.skipIf((await missing()) !== undefined).for(['one by one', 'all at once'])(
-  'its clock catches up, and no lease ends early, when the nodes restart %s',
+test.skipIf((await missing()) !== undefined)(
+  'its clock catches up, and no lease ends early, when all nodes restart',
   { timeout: 400_000 },
-  async (how, { onTestFinished }) => {
+  async ({ onTestFinished }) => {
     const folder = mkdtempSync(join(tmpdir(), 'troupe-time-'))
     const cluster = new MixedCluster(folder)
     onTestFinished(async () => {
@@ -27,17 +27,8 @@ test.skipIf((await missing()) !== undefined).for(['one by one', 'all at once'])(
       await cluster.stop(name, 'kill')
     }
     const restartOn = async (release: string): Promise<void> => {
-      if (how === 'all at once') {
-        await Promise.all(NODES.map(stop))
-        for (const name of NODES) await start(name, release)
-        return
-      }
-      for (const name of NODES) {
-        await stop(name)
-        await start(name, release)
-        await expect.poll(() => cluster.member(name).do('lockReplicas'), { timeout: 60_000 }).toBe(NODES.length)
-        await cluster.member(name).do('clockLag', 0)
-      }
+      await Promise.all(NODES.map(stop))
+      for (const name of NODES) await start(name, release)
     }
     for (const name of NODES) await start(name, old)
     expect(await cluster.member('a').do('clockLag', 8_000)).toBeGreaterThan(3_000)

@@ -7,27 +7,17 @@ import { afterAll, beforeAll, describe, expect, test as basic } from 'vitest'
 import type { Findings, Kind } from './clients.ts'
 import { MixedCluster } from './cluster.ts'
 import { KEYS } from './options.ts'
-import { ADMITTED, checkOut, missing, PREVIEW, programs, V0_1_0 } from './releases.ts'
+import { checkOut, missing, PREVIEW, PREVIOUS, programs, V0_1_0, V0_3_0, V0_6_0 } from './releases.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-mixed-'))
 const why = await missing()
 /** Where each has the programs of its nodes. */
-const releases = {
-  preview: '',
-  '0.1.0': '',
-  '0.2.0': '',
-  '0.3.0': '',
-  '0.4.0': '',
-  '0.5.0': '',
-  '0.6.0': '',
-  '0.7.0': '',
-  this: programs,
-}
+const releases = { preview: '', '0.1.0': '', '0.3.0': '', '0.6.0': '', previous: '', this: programs }
 beforeAll(async () => {
   if (why !== undefined) return
-  releases.preview = await checkOut(join(folder, 'preview'), PREVIEW)
-  releases['0.1.0'] = await checkOut(join(folder, '0.1.0'), V0_1_0)
-  for (const { version, commit } of ADMITTED) releases[version] = await checkOut(join(folder, version), commit)
+  const commits = { preview: PREVIEW, '0.1.0': V0_1_0, '0.3.0': V0_3_0, '0.6.0': V0_6_0, previous: PREVIOUS }
+  for (const [name, commit] of Object.entries(commits))
+    releases[name as keyof typeof commits] = await checkOut(join(folder, name), commit)
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -41,10 +31,10 @@ const test = basic.extend<{ cluster: MixedCluster }>({
 })
 const NAMES = ['a', 'b', 'c']
 const patient = { timeout: 120_000, interval: 200 }
-const UPDATES = ADMITTED.flatMap(({ version }) => [
-  { from: version, to: 'this' } as const,
-  { from: 'this', to: version } as const,
-])
+const UPDATES = [
+  { from: 'previous', to: 'this' },
+  { from: 'this', to: 'previous' },
+] as const
 
 describe.for(UPDATES)('nodes of release "$from" give way to those of release "$to"', ({ from, to }) => {
   test('live actors go on, and no client notices', async ({ cluster }) => {
@@ -85,14 +75,14 @@ describe.for(UPDATES)('nodes of release "$from" give way to those of release "$t
   })
 })
 
-test('a roll from 0.7.0 and back fails no call to sharded keys, a lock server or sleeping keys', async ({
+test('a roll from the previous release and back fails no call to sharded keys, a lock server or sleeping keys', async ({
   cluster,
 }) => {
   const kinds = ['key', 'account', 'lock', 'sleeper'] as const
-  for (const name of NAMES) await cluster.start(name, releases['0.7.0'])
+  for (const name of NAMES) await cluster.start(name, releases.previous)
   for (const member of cluster.members) await member.do('begin', kinds)
   const found: Findings[] = []
-  for (const release of [releases.this, releases['0.7.0']]) {
+  for (const release of [releases.this, releases.previous]) {
     for (const name of NAMES) {
       found.push(await cluster.stop(name, 'leave'))
       const next = await cluster.start(name, release)
@@ -109,10 +99,12 @@ test('a roll from 0.7.0 and back fails no call to sharded keys, a lock server or
   for (const { done } of found) expect(done.lock).toBeGreaterThan(0)
 })
 
-test('wrapped actors keep their options as they move from several threads to a node of 0.2.0', async ({ cluster }) => {
+test('wrapped actors keep their options as they move from several threads to the previous release', async ({
+  cluster,
+}) => {
   const names = Array.from({ length: 100 }, (_, at) => `label ${at}`)
   const source = await cluster.start('a', releases.this, undefined, 3)
-  const target = await cluster.start('b', releases['0.2.0'])
+  const target = await cluster.start('b', releases.previous)
   await target.do('labels', [])
   await source.do('spawnLabelled', names)
   await cluster.stop('a', 'leave')
@@ -122,13 +114,8 @@ test('wrapped actors keep their options as they move from several threads to a n
 // An update in which nodes of this release restart again leaves the supervisors on an old node for longer.
 test.for([
   { from: 'this', to: 'this', order: 'cba' },
-  { from: '0.2.0', to: 'this', order: 'cbcba' },
-  { from: '0.5.0', to: 'this', order: 'cba' },
-  { from: 'this', to: '0.3.0', order: 'cba' },
-  { from: 'this', to: '0.4.0', order: 'cba' },
-  { from: 'this', to: '0.5.0', order: 'cba' },
-  { from: 'this', to: '0.6.0', order: 'cba' },
-  { from: 'this', to: '0.7.0', order: 'cba' },
+  { from: 'previous', to: 'this', order: 'cbcba' },
+  { from: 'this', to: 'previous', order: 'cba' },
 ] as const)('replicated keys go on while nodes of $from leave, and start as $to', async (update, { cluster }) => {
   const { from, to, order } = update
   let writes = 0
@@ -154,7 +141,7 @@ test.for([
 
 test('names stay known after the node that keeps them has computed for a while', async ({ cluster }) => {
   const keeper = await cluster.start('a', releases.this)
-  const other = await cluster.start('b', releases['0.2.0'])
+  const other = await cluster.start('b', releases.previous)
   await other.do('spawn', 'plain', 'b')
   const computing = keeper.do('compute', 3_000)
   expect(await other.do('ask', 'plain')).toBe(1)
@@ -170,25 +157,26 @@ test('gateways of both releases know which calls have run', async ({ cluster }) 
     const next = await cluster.start(name, release)
     await expect.poll(() => next.do('isWhole'), patient).toBe(true)
   }
-  await cluster.start('c', releases['0.2.0'])
+  await cluster.start('c', releases.previous)
   expect(await post('a', 'k')).toEqual([200, 1])
   for (const name of NAMES) expect(await post(name, 'k', '100')).toEqual([200, 1])
   expect(await post('c', 'l')).toEqual([200, 2])
   await replace('c', releases.this)
   expect(await post('a', 'm')).toEqual([200, 3])
   for (const name of ['b', 'c']) expect(await post(name, 'm', '100')).toEqual([200, 3])
-  await replace('c', releases['0.2.0'])
+  await replace('c', releases.previous)
   await expect.poll(() => cluster.member('c').do('posted'), patient).toBe(3)
   expect(await post('c', 'n')).toEqual([200, 4])
 })
 
 test.for([
-  { version: 'preview', steps: '0.1.0, then 0.2.0' },
-  { version: '0.1.0', steps: '0.2.0' },
+  { version: 'preview', next: '0.1.0' },
+  { version: '0.1.0', next: '0.3.0' },
+  { version: '0.3.0', next: '0.7.0' },
 ] as const)(
   '$version forms no cluster with this release, and the refusal names the way up',
   async (row, { cluster }) => {
-    const refusal = `node old has too old a Troupe: it needs version 0.2.0 or newer. First update each node to ${row.steps}, or`
+    const refusal = `node old has too old a Troupe: it needs version 0.7.0 or newer. First update each node to ${row.next}, or`
     await cluster.start('new', releases.this)
     await expect(cluster.start('old', releases[row.version], 5_000)).rejects.toThrow(refusal)
     for (const name of cluster.names) await cluster.kill(name)
@@ -197,21 +185,23 @@ test.for([
   },
 )
 
-test('a node that 0.3.0 has admitted warns if the cluster still has one of 0.1.0', async ({ cluster }) => {
-  await cluster.start('a', releases['0.3.0'], undefined, 0)
-  await cluster.start('old', releases['0.1.0'], undefined, 0)
+test('a node that the previous release has admitted warns if the cluster still has one of 0.6.0', async ({
+  cluster,
+}) => {
+  await cluster.start('a', releases.previous, undefined, 0)
+  await cluster.start('old', releases['0.6.0'], undefined, 0)
   const added = await cluster.start('new', releases.this, undefined, 0)
   await expect.poll(() => added.stderr, patient).toMatch(/no message can pass.*node old has too old a Troupe/)
 })
 
-test('a cluster of the preview is updated by way of 0.1.0 and 0.2.0, and its keys get `ctx.key`', async ({
+test('a cluster of the preview is updated by the way that the refusals name, and its keys get `ctx.key`', async ({
   cluster,
 }) => {
   for (const name of NAMES) await cluster.start(name, releases.preview)
   for (const member of cluster.members) await member.do('begin', ['account'])
   expect(await cluster.member('a').do('key')).toBe('')
   const found: Findings[] = []
-  for (const release of [releases['0.1.0'], releases['0.2.0'], releases.this]) {
+  for (const release of [releases['0.1.0'], releases['0.3.0'], releases.previous, releases.this]) {
     for (const name of NAMES) {
       found.push(await cluster.stop(name, 'kill'))
       const next = await cluster.start(name, release)

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
 import type { Findings } from './clients.ts'
 import { type Member, MixedCluster } from './cluster.ts'
-import { ADMITTED, checkOut, missing, programs, V0_2_0 } from './releases.ts'
+import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
 import { type Sale, TELLS_PER_SALE } from './shop.ts'
 
 const PATIENTLY = { timeout: 120_000, interval: 200 }
@@ -40,7 +40,6 @@ async function expectProgress(member: Member): Promise<void> {
   await expect.poll(() => member.do('isWhole'), PATIENTLY).toBe(true)
 }
 
-/** The clock of a leader of e4ca077 stalls under load, so this needs either no such node or no load. */
 async function expectTimerFires(member: Member): Promise<void> {
   const ticks = await member.shop('meterTicks')
   await expect.poll(() => member.shop('meterTicks'), { ...PATIENTLY, interval: 2_000 }).toBeGreaterThan(ticks)
@@ -63,17 +62,14 @@ async function expectAllOnce(cluster: MixedCluster, sales: Sale[], found: Findin
     expect([await a.do('read', 'account', client), wrong]).toEqual([done.account, []])
 }
 
-const CASES = ADMITTED.flatMap(release => ['PostgreSQL', 'SQLite'].map(kind => ({ ...release, kind })))
-
-test.for(CASES)('nothing is lost or doubled on $kind beside $version', { timeout: 600_000 }, async (row, { skip }) => {
-  const { kind, commit } = row
+test.for(['PostgreSQL', 'SQLite'])('nothing is lost or doubled on %s', { timeout: 600_000 }, async (kind, { skip }) => {
   const why = kind === 'PostgreSQL' && !hasPostgres ? 'PostgreSQL is not installed' : await missing()
   if (why !== undefined) skip(why)
   const url = kind === 'PostgreSQL' ? await startPostgres() : undefined
   const cluster = new MixedCluster()
   onTestFinished(() => cluster.end())
   cluster.store = url ?? join(cluster.folder, 'store.sqlite')
-  const releases = { previous: await checkOut(join(cluster.folder, 'previous'), commit), this: programs }
+  const releases = { previous: await checkOut(join(cluster.folder, 'previous'), PREVIOUS), this: programs }
   for (const name of ['a', 'b', 'c']) await cluster.start(name, releases.previous, undefined, 0)
   await Promise.all(cluster.members.map(startLoad))
   await cluster.member('a').shop('startMeter')
@@ -106,29 +102,4 @@ test.for(CASES)('nothing is lost or doubled on $kind beside $version', { timeout
   }
   await expectAllOnce(cluster, sales, found)
   await expectTimerFires(cluster.member('a'))
-})
-
-test('a node of 0.2.0 refuses a transaction whole, and reads a stored one', { timeout: 600_000 }, async ({ skip }) => {
-  const why = hasPostgres ? await missing() : 'PostgreSQL is not installed'
-  if (why !== undefined) skip(why)
-  const url = await startPostgres()
-  const cluster = new MixedCluster()
-  onTestFinished(() => cluster.end())
-  cluster.store = url
-  const previous = await checkOut(join(cluster.folder, 'previous'), V0_2_0)
-  const a = await cluster.start('a', programs, undefined, 0)
-  await cluster.start('b', programs, undefined, 0)
-  await cluster.start('c', previous, undefined, 0)
-  await Promise.all(cluster.members.map(member => member.shop('stopSelling')))
-  // Transactions succeed until the old node has got its share of the keys.
-  let shipped = 1
-  const refusal = (): Promise<unknown> =>
-    a.shop('shipTogether').then(result => (Array.isArray(result) ? shipped++ : result))
-  await expect.poll(refusal, PATIENTLY).toMatch('is on a node whose release has no transactions')
-  await cluster.stop('c', 'leave')
-  expect(await a.shop('shipTogether')).toEqual(Array.from({ length: 20 }, () => shipped))
-  const old = await cluster.start('c', previous, undefined, 0)
-  await old.shop('stopSelling')
-  for (const name of ['b', 'a']) await cluster.stop(name, 'leave')
-  for (const key of ['joint 0', 'joint 19']) expect(await old.shop('readTill', key)).toMatchObject({ shipped })
 })

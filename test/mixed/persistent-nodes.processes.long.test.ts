@@ -1,4 +1,4 @@
-// A persistent group in a cluster whose other nodes cannot host it: one of 0.2.0 that lacks its code, and one without a store.
+// A persistent group in a cluster whose other nodes cannot host it: one of the previous release that lacks its code, and one without a store.
 import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { persistent, sqlite } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, V0_2_0 } from './releases.ts'
+import { checkOut, missing, PREVIOUS } from './releases.ts'
 
 const counter = behavior(import.meta, {
   name: 'stored counter',
@@ -24,7 +24,7 @@ test.skipIf((await missing()) !== undefined)('all keys run on the node that has 
   })
   const cluster = new MixedCluster(folder.path)
   try {
-    await cluster.start('old', await checkOut(join(folder.path, 'previous'), V0_2_0))
+    await cluster.start('old', await checkOut(join(folder.path, 'previous'), PREVIOUS))
     await using bare = await createSystem(optionsOf('bare'))
     await using system = await createSystem({ ...optionsOf('new'), store: sqlite(join(folder.path, 'store.sqlite')) })
     const counters = await system.spawn(sharded(persistent(counter), { shards: 8 }))

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
 import { CONCURRENCY, type Line, QUEUES, RATE } from './queues.ts'
-import { ADMITTED, checkOut, missing, programs } from './releases.ts'
+import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
 
 const PATIENTLY = { timeout: 90_000, interval: 500 }
 const STEPS = [
@@ -26,7 +26,7 @@ function peakOf(lines: readonly Line[]): number {
   )
 }
 
-test.for(ADMITTED)('$version: limits hold, and every job ends', { timeout: 600_000 }, async ({ commit }, { skip }) => {
+test('beside the previous release, limits hold, and every job ends', { timeout: 600_000 }, async ({ skip }) => {
   const why = await missing()
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()
@@ -40,7 +40,7 @@ test.for(ADMITTED)('$version: limits hold, and every job ends', { timeout: 600_0
       .slice(0, -1)
       .map(text => JSON.parse(text) as Line)
       .filter(line => line[1] === queue && line[0] === (event ?? line[0]))
-  const releases = { previous: await checkOut(join(cluster.folder, 'previous'), commit), this: programs }
+  const releases = { previous: await checkOut(join(cluster.folder, 'previous'), PREVIOUS), this: programs }
   for (const name of ['a', 'b', 'c'])
     await (await cluster.start(name, releases.previous, undefined, 0)).do('openQueues')
   const keys = await cluster.member('a').do('addJobs', log, 0)

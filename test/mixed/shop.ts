@@ -163,17 +163,6 @@ export class Shop {
     return retried(() => this.#groups.tills.at(key).ask.read())
   }
 
-  /** Ships from 20 tills in a transaction. Returns their counts, or the error's message. The last release lacks this. */
-  async shipTogether(): Promise<number[] | string> {
-    const { transaction } = await import('@troupe/actors/persistent')
-    const { system, tills } = this.#groups
-    const refs = Array.from({ length: 20 }, (_, n) => tills.at(`joint ${n}`))
-    const shipped = transaction(system, refs, (...all) => Promise.all(all.map(({ ask }) => ask.ship())), {
-      deadline: DEADLINE_MS,
-    })
-    return await shipped.catch(({ message }: Error) => message)
-  }
-
   startMeter(): Promise<void> {
     return this.#groups.meter.ask.start()
   }

@@ -1,8 +1,5 @@
 // An actor with an endless goroutine, which moves between two nodes.
-//
-// Invariant: 0.5.0 loads this file too. It refuses the option `localName`, and so goes without it.
 import { behavior, goroutine, node, type Sender, type System } from '@troupe/actors'
-import { sites, supports } from '@troupe/actors/hosting'
 
 export const poll = goroutine(import.meta, 'mixed.poll', async (ctx, events: Sender<string>) => {
   await events.send('start')
@@ -13,8 +10,7 @@ export const poller = behavior(import.meta, {
   name: 'mixed.poller',
   state: (events: Sender<string>) => ({ events, task: undefined as unknown }),
   started(ctx) {
-    const hasNames = supports(sites(ctx)[0]!.release, 'supervisedGoroutines')
-    ctx.state.task = ctx.go(poll(ctx.state.events), hasNames ? { localName: 'poll' } : {})
+    ctx.state.task = ctx.go(poll(ctx.state.events), { localName: 'poll' })
   },
   handlers: {},
 })

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { node } from '../harness/run.ts'
-import { ADMITTED, checkOut, missing, programs } from './releases.ts'
+import { WITH_STORE, checkOut, missing, programs } from './releases.ts'
 
-test.for(ADMITTED)(
+test.for(WITH_STORE)(
   '$version: journals and waiting runs go on after an update and a rollback, and repeat no step',
   async ({ commit }, { skip }) => {
     const why = await missing()

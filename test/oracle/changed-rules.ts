@@ -11,6 +11,14 @@ export interface ChangedRule {
 export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
   [V0_7_0]: [
     {
+      tests: /pool-routing\.simulation.*which may be older/,
+      why: 'every admitted router takes one report for many turns',
+    },
+    {
+      tests: /endless\.simulation\.slow.*the bare TurnEnded/,
+      why: 'it imitates a node of 0.3.0, which no longer joins',
+    },
+    {
       tests: /shutdown\.simulation\.slow.*a slow step.*is cut off by a signal/,
       why: 'leaveOnSignal exits with 1 if it has cut a step',
     },

@@ -1,15 +1,5 @@
 // What could hold up a leave: loops that `started` begins, turns that hang, and streams.
-import {
-  after,
-  behavior,
-  goroutine,
-  node,
-  type Receiver,
-  type Ref,
-  select,
-  type Sender,
-  TurnEnded,
-} from '@troupe/actors'
+import { after, behavior, goroutine, node, type Receiver, type Ref, select, type Sender } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { type Simulation, simulateNodes } from '@troupe/actors/testing'
 import { available, sharded } from '@troupe/ring'
@@ -278,17 +268,6 @@ test('a leave does not warn of the goroutine that started() of an available key 
     await b.leave()
     expect(a.now() - startedAt).toBeLessThan(5_000)
     expect(reports).toEqual([])
-  }))
-
-test('the bare TurnEnded with which an older node cuts a pipe does not cost the state', () =>
-  onNodes(async (a, _b, reports) => {
-    const ref = await a.spawn(tally, undefined, { on: node('b') })
-    await ref.ask.add()
-    await ref.ask.pipe()
-    await ref.move(node('a'))
-    outside.reject(new Error('aborted', { cause: new TurnEnded('the actor has stopped') }))
-    await a.sleep(500)
-    expect([await ref.ask.add(), reports]).toEqual([2, ['WorkCut: resume']])
   }))
 
 test('the streamed replies of keys keep a leave only until they are read', () =>

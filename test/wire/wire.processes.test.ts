@@ -11,10 +11,8 @@ import { type Tables, tables } from './tables.ts'
 const released = JSON.parse(readFileSync(new URL('released.json', import.meta.url), 'utf8')) as Released
 /** A renamed field is missing from every run. A message that depends on timing may be missing from one. */
 const MAX_RUNS = 3
-/** Queries that this tree answers, but no longer sends. test/maintenance has the last release send them. */
-const ONLY_ANSWERED = ['for keys']
-/** A shard's full record of a running key goes only to older nodes, as in test/mixed/moving-keys.ts. */
-const ONLY_TO_OLDER = ['child ending isHosted isNamed key resting used']
+/** What the last release sends only for still older ones, and does not read itself. Empty this at each release. */
+const DROPPED_FIELDS = ['isNaming', 'canBeLed']
 
 test('calls between threads, and classes with an encoding of their own, keep their numbers', () => {
   const { calls, kinds } = tables()
@@ -27,8 +25,7 @@ test("Troupe's own behaviors keep their names, versions and handlers", () => {
 })
 
 test.skipIf(!hasNats)('a cluster sends and stores every field that the last release does', async () => {
-  const unsent = [...ONLY_ANSWERED, ...ONLY_TO_OLDER]
-  let missing: Shape[] = released.shapes.filter(shape => !unsent.includes(shape)).map(shape => shape.split(' '))
+  let missing: Shape[] = released.shapes.map(shape => shape.split(' ').filter(field => !DROPPED_FIELDS.includes(field)))
   for (let run = 0; run < MAX_RUNS && missing.length > 0; run++) {
     const shapes = await recordShapes()
     missing = missing.filter(shape => !covers(shapes, shape))

@@ -2,7 +2,7 @@
 //
 // Invariant: a name that @troupe/actors/hosting has released stays there too.
 export { backoffMs } from './client/backoff.ts'
-export { supportsAt, unsealReceived } from './hosting/large-values.ts'
+export { unsealReceived } from './hosting/large-values.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { foldersIn } from './disk/folders-in.ts'
 export { type LockHolder, lockHolderOf, unowned } from './hosting/detached.ts'
@@ -20,7 +20,7 @@ export {
   type FetchOutcome,
   isCarried,
   isPackedForBatches,
-  keysPerFetch,
+  MAX_BATCH_KEYS,
 } from './hosting/keys/key-moves.ts'
 export { openTurnOf } from './hosting/keys/local-actor.ts'
 export { type Permit, Semaphore } from './hosting/overload/semaphore.ts'

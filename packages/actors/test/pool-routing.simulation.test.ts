@@ -119,7 +119,7 @@ test('turns in a row share a report, and the router still counts them all', LIMI
   }
 })
 
-test('a router on another node, which may be older, gets a report for each turn', () =>
+test('turns in a row share a report to a router on another node, too', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -133,7 +133,8 @@ test('a router on another node, which may be older, gets a report for each turn'
       const { turns } = router
       for (const number of range(200)) ref.tell.note(number)
       await here.sleep(500)
-      expect(router.turns - turns).toBe(2 * 200)
+      expect(router.state.members).toMatchObject([{ backlog: 0 }])
+      expect(router.turns - turns).toBeLessThan(2 * 200)
     },
     { nodes: 2 },
   ))

@@ -9,7 +9,7 @@
 // - The server does not learn which actor asks, as it would free the lock when that stops, while its code may still run.
 // - Only the server's own answer becomes Busy or WaitTimeout.
 import { ActorStopped, Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { allSupport, detached, isPersistent, joinLine, localNodeOf, trackLock } from '@troupe/actors/hosting'
+import { detached, isPersistent, joinLine, localNodeOf, trackLock } from '@troupe/actors/hosting'
 import { type LockHolder, lockHolderOf } from '@troupe/actors/internal'
 import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
@@ -218,17 +218,12 @@ export class Acquisition {
       }
     }
   }
-  /**
-   * Changes the request for a semaphore that is in use with another number of permits. Returns false if it cannot.
-   * Replicas of an earlier release would diverge on `resizes`, so beside those the number in use applies.
-   */
+  /** Changes the request for a semaphore that is in use with another number of permits. Returns false if it cannot. */
   #adaptTo(inUse: number): boolean {
     const request = this.#request
-    const { kind, locks, permits } = this.#target
+    const { kind, permits } = this.#target
     if (kind !== 'semaphore' || inUse === ALL || request.resizes) return false
-    if (allSupport(locks, 'resizedSemaphores')) Object.assign(request, { permits, resizes: true })
-    else if (request.wants <= inUse) request.permits = inUse
-    else return false
+    Object.assign(request, { permits, resizes: true })
     return true
   }
   /** True if a round that `began` with `left` ms to wait has failed in a way that a repeat may mend. */

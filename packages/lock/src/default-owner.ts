@@ -11,7 +11,7 @@ import type { LockHolder } from '@troupe/actors/internal'
 
 /** The open requests of one incarnation of an actor. */
 interface OpenRequests {
-  /** The incarnation's name as an owner. Nodes of 0.5.0 read what follows its last `#` as a number. */
+  /** The incarnation's name as an owner. */
   name: string
   /** Those that the actor itself owns. */
   readonly owned: Set<DefaultOwner>

@@ -78,15 +78,6 @@ test.each([
   expect(group.ask('add')).toBe(1_101)
 })
 
-test('a replica of an older release gets a large snapshot in one message', () => {
-  const group = laggingGroup()
-  group.older.add(C)
-  const pieces = watchPieces(group, () => [1])
-  group.wait(3_000)
-  expect(group.stale(C, 'summary')).toEqual({ intact: FILES, count: 1_100 })
-  expect(pieces).toEqual([])
-})
-
 test('a diverged replica is repaired with a snapshot in pieces', () => {
   const edition = (step: number) =>
     behavior(import.meta, {

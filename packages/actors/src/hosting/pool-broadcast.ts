@@ -24,9 +24,7 @@ export async function broadcast<B, M extends keyof ProtocolOf<B> & string>(
   const router = ref.ask as unknown as Record<typeof REFRESH, (request: BroadcastRequest) => Promise<unknown>>
   // The caller may change the arguments as soon as this function returns.
   const copies = (ref.address.core as TurnThread).copyFor(args, undefined, `${method}: arguments`) as unknown[]
-  const size = await router[REFRESH]('size')
-  if (typeof size !== 'number')
-    throw new InvalidCall(`broadcast: ${ref.id} is on a node before version 0.4.0; update it`)
+  const size = (await router[REFRESH]('size')) as number
   const replies = Array.from({ length: size }, (_, slot) => router[REFRESH]([slot, method, copies]))
   const errors = (await Promise.allSettled(replies)).flatMap(reply =>
     reply.status === 'rejected' ? [reply.reason as unknown] : [],

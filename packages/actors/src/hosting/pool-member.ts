@@ -99,7 +99,6 @@ function reportSoon(cell: Cell): void {
   const backlog = backlogOf(cell)
   if (backlog === 0 || cell.parent?.cell !== undefined) return report(cell, backlog)
   const count = unreported.get(cell) ?? unreported.set(cell, { turns: 0 }).get(cell)!
-  if (count.turns === 0 && !isRouterInProcess(cell)) return report(cell, backlog)
   if (count.turns++ > 0) return
   void Promise.resolve().then(() => count.turns > 0 && report(cell, backlogOf(cell), undefined, 0))
 }
@@ -130,7 +129,6 @@ function warnRouter(cell: Cell, cause: 'fault' | 'stop'): void {
   core.platform.flush?.()
 }
 
-/** A router that has moved to another node may be of an older release, which knows only the report of one turn. */
 function isRouterInProcess({ core, parent }: Cell): boolean {
   return parent !== undefined && core.routes.threadIdOf(parent) < FIRST_REMOTE_THREAD
 }

@@ -6,7 +6,7 @@
 // - Each slot has one member. A member that ends is replaced in its slot, so a key keeps its slot.
 // - The router holds messages back only while it waits for room in a member's mailbox, or checks that a member is alive.
 // - The messages for one slot are forwarded in the order of their arrival.
-// - The state is plain data, and may come from a node of an older release, which lacks the optional fields.
+// - The state is plain data.
 import type { AnyBehavior, Context, Ended } from '../api/behavior.ts'
 import { checkInner } from '../api/inner-behavior.ts'
 import type { Ref } from '../api/ref.ts'
@@ -82,11 +82,11 @@ interface Member {
   /** True once the member is known to have started. */
   hasStarted?: boolean
   /** The value of `sent` when the router last waited for room. */
-  sentAtWait?: number
+  sentAtWait: number
   /** How many threads had been lost when the member was last known to be alive. Undefined if it may have ended since. */
   aliveAt?: number | undefined
   /** The number of messages that wait in the router for this slot. */
-  held?: number
+  held: number
   /** True once the member has been given a feed, by which it reports its changes for the pool's live answers. */
   isFollowed?: boolean
 }
@@ -339,12 +339,12 @@ function forwardToSlot(
     ;(member.ref as unknown as ActorRef).tellUnknown(FOLLOW, [ctx.self, ROUTER_TOKEN, {}])
   }
   if (isOpen(cell, member)) return forwardTo(ctx, member, strategy, waitsForRoom, method, args)
-  member.held = (member.held ?? 0) + 1
+  member.held++
   // The other slots go on meanwhile, until so many messages wait that the member needs backpressure.
   const holdsPool = member.held + gathered(member, strategy) >= MESSAGES_PER_WAIT
   const waiting = cell.turn!.prolong(!holdsPool) as unknown as RouterContext
   return untilAlive(cell, slot).then(() => {
-    members[slot]!.held!--
+    members[slot]!.held--
     return forwardTo(waiting, members[slot]!, strategy, waitsForRoom && holdsPool, method, args)
   })
 }
@@ -368,7 +368,7 @@ function forwardTo(
   return waitsForRoom && gathered(member, strategy) >= MESSAGES_PER_WAIT ? waitForRoom(ctx, member) : undefined
 }
 /** How many messages may have gathered at the member since it last had room. Those that it has finished do not count. */
-function gathered({ sent, sentAtWait = 0, backlog }: Member, strategy: Strategy): number {
+function gathered({ sent, sentAtWait, backlog }: Member, strategy: Strategy): number {
   return strategy === 'leastBusy' ? Math.min(backlog, sent - sentAtWait) : sent - sentAtWait
 }
 
@@ -398,7 +398,7 @@ function nextSlot({ members, lastSlot }: RouterState, strategy: Strategy): numbe
   }
   return best
 }
-const unfinished = ({ backlog, held = 0 }: Member): number => backlog + held
+const unfinished = ({ backlog, held }: Member): number => backlog + held
 
 /**
  * Waits for room in a member's mailbox. The router's mailbox fills meanwhile, so the pool's `ready()` slows senders

@@ -19,7 +19,7 @@ export async function auditCluster(
   const onCopy = await findNodeOnCopy(thread, listBeats, members)
   if (onCopy !== undefined) return describeCopy(onCopy)
   const named = members.flatMap(({ renewal }) => renewal?.id ?? [])
-  // A node of an earlier release does not name its row.
+  // A node that has not answered, or has no confirmed row yet, names none.
   const unnamed = thread.nodes.others.length - named.length
   const foreign = (rows ?? []).filter(({ id }) => id !== self && !named.includes(id))
   if (foreign.length <= unnamed) return undefined

@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Release } from './membership-world.ts'
 
-const COMMIT = '416eefc8'
+/** `PREVIOUS` of test/mixed/releases.ts. */
+const COMMIT = 'bf66c45'
 /** Why it cannot be had. */
 export const NO_HISTORY = `${COMMIT} is not in the history of this clone: fetch all of it (git fetch --unshallow)`
 

@@ -150,20 +150,15 @@ test.for([1, 2])('an actor outlives more deployments than the table has ids, see
   }),
 )
 
-test.for(['a peer has an older release', 'a thread is blocked'])('nothing is forgotten while %s', what =>
+test('nothing is forgotten while a thread is blocked', () =>
   withLongLife(OPTIONS, async life => {
-    const [a, b] = life.cluster.nodes as Servers
-    const hinder = (isOn: boolean): void => {
-      if (what === 'a thread is blocked') a.world.threads[1]!.hangs = isOn
-      else a.links.get(b.id)!.peer.release = isOn ? 9 : 10
-    }
+    const [a] = life.cluster.nodes as Servers
     const script = await life.startScript()
     await life.end(script, 'is killed')
-    hinder(true)
+    a.world.threads[1]!.hangs = true
     await life.forget()
     expect(idsOf(script, a)).toHaveLength(1)
-    hinder(false)
+    a.world.threads[1]!.hangs = false
     await life.forget()
     expect(idsOf(script, a)).toEqual([])
-  }),
-)
+  }))

@@ -20,7 +20,6 @@ import {
   TroupeError,
 } from '@troupe/actors'
 import {
-  allSupport,
   clock,
   composed,
   declareTraits,
@@ -41,7 +40,6 @@ import { type ChangeRequestWire, nextChange } from './placement/change-requests.
 import { type GroupView, nextStep, type ReconfigurationStep } from './placement/reconfiguration.ts'
 import { nodesToGrowOn } from './placement/regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { askStore } from './storage/store-queries.ts'
 import {
   findOrStartReplicas,
   removeReplica,
@@ -430,10 +428,10 @@ function idleOf({ idle }: State, { leader }: GroupStatus): number {
 const idleTimeOf = ({ report }: GroupStatus): number => Math.min(...report.replicas.map(({ idleFor = 0 }) => idleFor))
 
 /** True if a key has been idle for long enough on all replicas, or has nothing to do and was never called. */
-function canPassivate({ state, self }: SupervisorContext, status: GroupStatus): boolean {
+function canPassivate({ state }: SupervisorContext, status: GroupStatus): boolean {
   const { replicas, decided } = status.report
   if (replicas.some(one => one.decided !== decided)) return false
-  if (idleTimeOf(status) >= idleOf(state, status) && allSupport(self, 'sleepingKeys')) return true
+  if (idleTimeOf(status) >= idleOf(state, status)) return true
   // at the first check, the call that has woken the key may still be on its way
   return state.isOpened !== true && state.calmLooks !== undefined && replicas.every(one => one.isIdle === true)
 }
@@ -443,13 +441,8 @@ function canPassivate({ state, self }: SupervisorContext, status: GroupStatus): 
  */
 async function passivate(ctx: SupervisorContext, group: string, status: GroupStatus): Promise<void> {
   const idle = idleOf(ctx.state, status)
-  const sleep = async ({ member, ref }: GroupReport['replicas'][number]): Promise<boolean> => {
-    const node = nodeOf(member)
-    if (allSupport(ref, 'sleepingKeys'))
-      return await (await sleepingKeysOf(ctx, node)).ask.sleep(group, idle < Infinity ? idle : undefined)
-    await ref.stop()
-    return (await askStore(await nodeReplicasOf(ctx, node), { for: 'schedule', group })).length === 0
-  }
+  const sleep = async ({ member }: GroupReport['replicas'][number]): Promise<boolean> =>
+    await (await sleepingKeysOf(ctx, nodeOf(member))).ask.sleep(group, idle < Infinity ? idle : undefined)
   const asleep = await Promise.all(status.report.replicas.map(sleep))
   if (!asleep.includes(false) && ctx.state.wanted.length === 0) return ctx.stop()
   ctx.state.isOpened = true

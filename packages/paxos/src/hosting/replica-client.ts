@@ -31,9 +31,7 @@ import {
   retry,
   seal,
   type Sealed,
-  sites,
   stopIfIdle,
-  supports,
   TELL_BATCH,
   unseal,
   writeCall,
@@ -72,7 +70,6 @@ import {
   askForLeader,
   isBetterLeader,
   isRuledOut,
-  knowsAllReplicas,
   lacksMajority,
   updateContacts,
   ruleOut,
@@ -150,7 +147,7 @@ export const groupProxy = behavior(import.meta, {
       if (key === BEGIN && args[1] !== undefined) state.isKeyed = true
       // log the entity key before the command that creates the state, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined) enqueueOwn(ctx, ['key', args[1] as string])
-      if (method === FOLLOW && allReplicasFollowReadonly(ctx)) args.push(true)
+      if (method === FOLLOW) args.push(true)
       const call = ['call', method, args, ctx.sender, asked && once?.isTell !== true] as const
       const command: Command =
         key === BEGIN
@@ -365,12 +362,6 @@ function leaderSilence(ctx: ProxyContext, now: number): number {
   const silence = now - lastContactAt
   if (!isKeyed || isRelayed) return silence
   return Math.max(Math.min(silence, threadSilence(ctx, leader)), silence - BUSY_LEADER_GRACE_MS)
-}
-
-/** A replica of release 0.4 would report a change, and so diverge. One that is away may come back with that release. */
-function allReplicasFollowReadonly(ctx: ProxyContext): boolean {
-  if (ctx.state.size === 0 || !knowsAllReplicas(ctx)) return false
-  return sites(ctx).every(({ state, release }) => state !== 'leaving' && supports(release, 'readonlyFollow'))
 }
 
 /** A group has one table of keys for all its handlers. A gateway's key has the handler in it, and a ref's gets it here. */

@@ -17,15 +17,14 @@ function snapshotOf(mib: number, slot = 4): Snapshot {
   return { slot, time: 0, members: founders(members), sessions: [], state: sealedOf(mib) }
 }
 
-/** Starts the driver of a!1. `older` is a member that takes no pieces. */
-function start(stored: Stored<Sealed> | undefined, { older = '', isDurable = false } = {}) {
+/** Starts the driver of a!1. */
+function start(stored: Stored<Sealed> | undefined, { isDurable = false } = {}) {
   const sent: string[] = []
   const warnings: string[] = []
   const port = {
     incarnation: 1,
     now: () => 0,
     wall: { node: 'a', now: () => 0 },
-    isOlder: member => member === older,
     peer: member => {
       const receive = (_: string, message: LogMessage<Sealed>) =>
         void sent.push(`${'transfer' in message ? 'offer' : message.kind} to ${member}`)
@@ -41,12 +40,11 @@ function start(stored: Stored<Sealed> | undefined, { older = '', isDurable = fal
   return { driver, receive, sent, warnings }
 }
 
-test('a snapshot above 60 MiB is offered to a current node, and withheld from an older one with one warning', () => {
+test('a snapshot above 60 MiB is offered in pieces', () => {
   const stored = { snapshot: snapshotOf(70), first: 5, votes: [], decided: 4 }
-  const { receive, sent, warnings } = start(stored, { older: 'c!1' })
-  for (const from of ['b!1', 'c!1', 'c!1']) receive(from, { kind: 'fetch', decided: 0 })
+  const { receive, sent } = start(stored)
+  receive('b!1', { kind: 'fetch', decided: 0 })
   expect(sent).toEqual(['offer to b!1'])
-  expect(warnings).toEqual([expect.stringMatching(/^c!1: this replica cannot catch up.* 60 MiB/)])
 })
 
 test.each([
@@ -62,7 +60,6 @@ test.each([
 
 test.each([
   [512, { isDurable: true }, /Above 1024 MiB, its replicas may fail to store it/],
-  [30, { isDurable: true, older: 'c!1' }, /Above 60 MiB, a replica on a node before version 0.7.0/],
   [30, { isDurable: false }, /Above 60 MiB, its replicas cannot move/],
 ])('a state above %i MiB causes one warning with %o', (mib, options, text) => {
   const { receive, warnings } = start(undefined, options)

@@ -1,26 +1,23 @@
 // Copies a running group's state from its leader to a backup: `copyState` runs in the replica, and `fetchCopy` in the
 // backup. A large copy for another node is pulled in pieces (driver/pieces.ts).
-//
-// Invariant: a backup of an older release gets the copy in one reply, or a refusal.
 import type { AnyRef, Later, Ref, System } from '@troupe/actors'
 import { environmentOf, type Sealed } from '@troupe/actors/hosting'
 import { unsealReceived } from '@troupe/actors/internal'
 import type { Snapshot } from '../log/state-machine.ts'
 import type { Stored } from '../log/storage.ts'
 import { Assembly, type Piece, type PieceRequest } from './driver/pieces.ts'
-import { bytesOf, LARGE_BYTES, MAX_MESSAGE_BYTES } from './driver/sizes.ts'
-import { GroupRefused } from './group-errors.ts'
+import { bytesOf, LARGE_BYTES } from './driver/sizes.ts'
 import type { ReplicaContext } from './replica-actor.ts'
 import type { ReplicaDriver } from './replica-driver.ts'
-import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import type { ReplicaSpec } from './replica-spec.ts'
 import { type WakeNote, wakeNoteOf } from './storage/wake-notes.ts'
 
 /** A backup's request for a group's state. `to` is the backup's node, or undefined outside a cluster. */
 export interface CopyRequest {
   readonly to: string | undefined
-  /** True if the backup also accepts the replica's log (`CopiedLog`) in place of a snapshot. */
-  readonly takesLog?: true
-  readonly takesPieces?: true
+  /** Always true. A replica of 0.7.0 sends its log (`CopiedLog`), or pieces, only with these. */
+  readonly takesLog: true
+  readonly takesPieces: true
 }
 /** The backup of a group whose state cannot be stored or has diverged: its log. `seat` is the replica's spec. */
 export interface CopiedLog {
@@ -39,26 +36,22 @@ type Copy = CopiedSnapshot | CopiedLog
 type CopyReply = Copy | string | undefined
 
 /** Replies with a copy of the state that includes every acknowledged call. */
-export function copyState(ctx: ReplicaContext, { to, takesLog, takesPieces }: CopyRequest): Later<CopyReply> {
+export function copyState(ctx: ReplicaContext, { to }: CopyRequest): Later<CopyReply> {
   const [spec, driver] = [ctx.state.spec, ctx.state.driver!]
   const reply = ctx.later<CopyReply>()
-  const refuse = (why: string): void => reply.reject(new GroupRefused(why))
   driver.copy((log, refusal) => {
     if (log === undefined) return reply.resolve(undefined)
     const { snapshot, votes } = log
     const linkBytes = to === environmentOf(ctx).node ? 0 : bytesOf(log)
     const send = (copy: Copy): void =>
-      reply.resolve(takesPieces === true && linkBytes > LARGE_BYTES ? driver.transfers.source.offer(copy) : copy)
-    if (takesPieces !== true && linkBytes > MAX_MESSAGE_BYTES)
-      refuse(`${spec.group}: its state is too large to send to another node: call backup on ${nodeOf(spec.member)}`)
-    else if (refusal === undefined && snapshot !== undefined && votes.length === 0)
+      reply.resolve(linkBytes > LARGE_BYTES ? driver.transfers.source.offer(copy) : copy)
+    if (refusal === undefined && snapshot !== undefined && votes.length === 0)
       send({
         seat: spec,
         snapshot: { ...snapshot, state: driver.machine.forBackup(snapshot.state as Sealed) },
         wake: wakeNoteAt(snapshot, spec, driver, ctx.now()),
       })
-    else if (takesLog === true) send({ seat: spec, log, voters: driver.replica.status.voters })
-    else refuse(refusal ?? `${spec.group}: its state cannot be stored: call backup on ${nodeOf(spec.member)}`)
+    else send({ seat: spec, log, voters: driver.replica.status.voters })
   })
   return reply
 }

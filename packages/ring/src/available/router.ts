@@ -28,7 +28,6 @@ import {
   slotOf,
   rulesOf,
   sites,
-  supports,
 } from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
@@ -154,8 +153,7 @@ export class Router {
       const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
       if (peer === undefined) continue
       this.#served.delete(shard)
-      if (sites(this.#scope).some(({ name, release }) => name === to && supports(release, 'servedShards')))
-        peer.tell.run(MAX_HOPS, key, SERVED)
+      peer.tell.run(MAX_HOPS, key, SERVED)
     }
   }
   /** A partition can end link by link, so the sender may not have reached the node that serves. The report is passed on. */

@@ -1,5 +1,4 @@
-// Keeps the actors of a shard's keys on the shard's thread. After the shard has moved, it moves them there too, in
-// batches, or singly while the cluster has a node that knows no batches.
+// Keeps the actors of a shard's keys on the shard's thread. After the shard has moved, it moves them there too, in batches.
 //
 // Invariants:
 // - If the shard moves again, it starts a new round and ignores earlier moves: their results may be lost with the old
@@ -7,7 +6,7 @@
 // - An actor that cannot move stays reachable where it is. A move that failed temporarily is retried.
 import type { Context, Later } from '@troupe/actors'
 import { perThread } from '@troupe/actors/hosting'
-import { fetchKeys, type FetchOutcome, keysPerFetch } from '@troupe/actors/internal'
+import { fetchKeys, type FetchOutcome, MAX_BATCH_KEYS } from '@troupe/actors/internal'
 import type { KeyedActor } from './keys/keyed-actor.ts'
 
 /**
@@ -35,8 +34,8 @@ interface State extends Colocation {
 }
 type Ctx = Context<State, 'came' | 'gather'>
 
-/** How many requests for its actors a shard has open at a time, and how many if they are for batches. */
-const [MAX_REQUESTS, MAX_BATCHES] = [8, 2]
+/** How many requests for batches of its actors a shard has open at a time. */
+const MAX_REQUESTS = 2
 /**
  * Beyond so many requests from one thread, each shard makes one at a time. In a leave hundreds of shards arrive at once,
  * and calls would wait for seconds behind the frames of all their moves.
@@ -82,10 +81,9 @@ export const colocationHandlers = {
  */
 function moveNextActors(ctx: Ctx, retryDelayMs = RETRY_DELAY_MS): void {
   const { state } = ctx
-  const [requests, size] = [requestsOfThread(ctx), keysPerFetch(ctx)]
-  const max = size > 1 ? MAX_BATCHES : MAX_REQUESTS
-  while (state.fetching < (requests.count < MAX_REQUESTS_OF_THREAD ? max : 1) && state.astray.length > 0) {
-    const actors = state.astray.splice(-size).flatMap(key => state.live.get(key) ?? [])
+  const requests = requestsOfThread(ctx)
+  while (state.fetching < (requests.count < MAX_REQUESTS_OF_THREAD ? MAX_REQUESTS : 1) && state.astray.length > 0) {
+    const actors = state.astray.splice(-MAX_BATCH_KEYS).flatMap(key => state.live.get(key) ?? [])
     const children = actors.filter(({ ending, isHosted }) => !ending && !isHosted).map(({ child }) => child)
     if (children.length === 0) continue
     state.fetching++

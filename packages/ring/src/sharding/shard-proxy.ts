@@ -120,7 +120,7 @@ export const shardProxy = behavior(import.meta, {
     },
     /**
      * Takes a new table, or with `ended` the end of a coordinator. They share a handler because refs name the proxy's
-     * handlers, and nodes of protocol 9 refuse more of them.
+     * handlers, and other releases refuse more of them.
      */
     learned(ctx, table: Table | undefined, ended?: Ended) {
       const { state } = ctx

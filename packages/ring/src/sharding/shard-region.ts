@@ -36,14 +36,7 @@ import {
   retryLog,
 } from '@troupe/actors/hosting'
 import { deferReply } from './deferred-reply.ts'
-import {
-  describeConflict,
-  describeDifference,
-  type GroupWire,
-  groupOf,
-  type GroupSettings,
-  nameOnNode,
-} from './group.ts'
+import { describeConflict, type GroupWire, groupOf, type GroupSettings, nameOnNode } from './group.ts'
 import { regionInspection } from './inspection.ts'
 import { ASK_FOR_IDLE } from './keys/local-idle.ts'
 import { paced } from './pacing.ts'
@@ -156,9 +149,6 @@ async function joinCoordinator(ctx: Ctx, group: GroupWire): Promise<void> {
   state.by = coordinator.id
   ctx.watch(coordinator, 'seek')
   state.other = await coordinator.ask.join(ctx.self, state.node, group, state.table)
-  // a coordinator of protocol 9 compares `idle` too
-  if (state.other !== undefined && describeDifference(state.other, group) === undefined)
-    state.other = await coordinator.ask.join(ctx.self, state.node, { ...group, idle: state.other.idle }, state.table)
   if (state.other !== undefined) replyToOpeners(ctx, state.other)
 }
 

@@ -84,15 +84,14 @@ interface State extends ShardKeys, Colocation, SingletonStart {
   seenTells?: SeenTells
   /**
    * For a persistent group: the timer of `sweep`. It runs only while there are actors to passivate, or a singleton to
-   * start, so that simulated months cost no steps. Protocol 9 would not restart it for other groups.
+   * start, so that simulated months cost no steps.
    */
   sweepTimer?: Timer | undefined
   /** The `idle` of this node, once it has differed from the shard's own; and its timer, unless `sweepTimer` serves. */
   idle?: number
   idleTimer?: Timer | undefined
 }
-/** `isNaming` tells a node of protocol 9 that each replicated actor has its key already. */
-type ShardStateWire = Omit<State, 'live' | 'save' | 'savesKeys'> & { isNaming: false; live: LiveKeysWire }
+type ShardStateWire = Omit<State, 'live' | 'save' | 'savesKeys'> & { live: LiveKeysWire }
 type Ctx = Context<State, keyof Handlers>
 type Handlers = {
   route(ctx: Ctx, key: string, method: string, ...args: unknown[]): unknown
@@ -231,7 +230,7 @@ function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['ro
 /**
  * Answers three queries: with `has`, whether that key has an actor; with `key`, the ref of its replicated actor;
  * otherwise the shard's location and load. They share one handler because a shard with an additional handler could not
- * move to a node of protocol 9.
+ * move to a node of another release.
  */
 function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
   if (has !== undefined)
@@ -284,7 +283,7 @@ function opened(ctx: Ctx, settings: GroupSettings, key: string, child: UntypedRe
 function toWire({ live, ...rest }: State): ShardStateWire {
   delete rest.save
   delete rest.savesKeys
-  return { ...rest, isNaming: false, live: packLiveKeys(live) }
+  return { ...rest, live: packLiveKeys(live) }
 }
 /** Upgrades the states that the shard keeps for its passivated keys. */
 function upgradeShard(inner: AnyBehavior, from: number, old: ShardStateWire): State {

@@ -14,13 +14,10 @@ const CHECK_INTERVAL_MS = 1_000
 export interface SingletonStart {
   /** True once the shard has found itself in a published table. It then stays the group's shard until it ends. */
   isPublished?: true
-  /** True once the shard has set its timer. Without this, a node of protocol 9 would set a second one. */
-  isScheduled?: true
 }
 
 /** Makes a shard check regularly that its singleton runs. */
 export function scheduleStarts(ctx: Context<SingletonStart, 'sweep'>): Timer {
-  ctx.state.isScheduled = true
   return ctx.every(CHECK_INTERVAL_MS, 'sweep')
 }
 

@@ -24,8 +24,8 @@ export function serializerProperty<T extends ActorRef>(bare: Serializer<T>): Pro
   return {
     get(this: T): Serializer<T> | Serializer<ActorRef> {
       if (this.limits === undefined) return bare
-      const { packing, nodes } = this.address.protocol.core as ActorThread
-      const isKept = packing !== undefined && plainOptionsOf(this) !== undefined && !nodes.lacking('ownValues')
+      const { packing } = this.address.protocol.core as ActorThread
+      const isKept = packing !== undefined && plainOptionsOf(this) !== undefined
       return isKept ? withOptions : bare
     },
   }

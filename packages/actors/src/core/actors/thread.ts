@@ -86,7 +86,5 @@ export interface ActorThread extends BehaviorThread {
   readonly nodes: BehaviorThread['nodes'] & {
     /** Builds the error for an operation that waited for a lost thread. `text` wraps the description of the loss. */
     lossOf(thread: number, text: (what: string) => string, about: ErrorAbout): TroupeError
-    /** Finds a node that is known to lack the feature. */
-    lacking(feature: 'ownValues' | 'waitedJoins'): object | undefined
   }
 }

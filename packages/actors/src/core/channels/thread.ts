@@ -8,7 +8,7 @@ import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 import type { Chan } from './channel.ts'
 
-type HandoverCall = 'takeChannel' | 'settleChannels' | 'findChannel' | 'channelSides' | 'openAsks'
+type HandoverCall = 'takeChannel' | 'findChannel' | 'channelSides' | 'openAsks'
 
 export interface ChannelThread extends MessagingThread {
   readonly core: ChannelThread

@@ -20,7 +20,6 @@ import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 import { type Cut, listOf } from '../supervision/cuts.ts'
 import type { DrainOrder } from './remaining-work.ts'
-import { supports } from '../peers/release.ts'
 
 /** How long a leaving node waits for a remote thread to agree to replace it, before it also asks the next candidate. */
 const REPLACEMENT_TIMEOUT_MS = 500
@@ -104,9 +103,10 @@ export async function drainNode(
 export async function requestBypass(core: ClusterThread, others: readonly number[], until: number): Promise<void> {
   const { nodes, stalls, calls, platform } = core
   const threads = threadNumbers([platform.thread, ...others])
-  const answers = nodes.hosts
-    .filter(thread => supports(nodes.releaseOf(thread), 'bypassedNodes'))
-    .map(thread => ({ thread, answer: calls.ask(thread, 'bypass', [threads]).catch(() => {}) }))
+  const answers = nodes.hosts.map(thread => ({
+    thread,
+    answer: calls.ask(thread, 'bypass', [threads]).catch(() => {}),
+  }))
   const awaited = answers.filter(({ thread }) => !stalls.isBlocked(thread)).map(({ answer }) => answer)
   await withTimeout(core, Math.min(MAX_BYPASS_MS, Math.max(0, until - platform.now())), Promise.all(awaited))
 }

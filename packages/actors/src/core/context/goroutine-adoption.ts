@@ -12,10 +12,8 @@ import { defined, type Source, source } from '../behaviors/definition.ts'
 import type { Chan } from '../channels/channel.ts'
 import { flushSends } from '../channels/remote/send-order.ts'
 import { ActorStopped, type TroupeError } from '../errors.ts'
-import { supports } from '../peers/release.ts'
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
-import { askGoroutineToEnd, cutGoroutine, overtimeMs, reportCut } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine, overtimeMs } from '../supervision/cuts.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
 import { hookRunOf, startedGoroutines, watchHookRun } from '../supervision/started-goroutines.ts'
@@ -61,10 +59,6 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   const isLatest = watchHookRun(cell)
   const isCurrent = (): boolean => isLatest() && isAlive(cell) && !isStopped() && !core.phase.isStopping
   let answer: AdoptionAnswer = 'superseded'
-  if (!threadSupports(core, address.home, 'adoptedGoroutines')) {
-    if (!core.peers.hasLost(address.home)) reportCut(cell, 'goroutine')
-    answer = 'ended'
-  }
   while (answer === 'superseded' && (isLatest() || isObserved())) {
     const asked = core.calls.adoptGoroutine(address, isLatest() ? wish : 'await', channels)
     answer = await Promise.race([asked, mailboxTaken.then(() => 'different' as const)])
@@ -72,15 +66,14 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   // A `stopping` hook or an abort listener may have ended it by means that Troupe cannot see, such as a module variable.
   const behavior = innermostOf(cell.loaded!.behavior[source])
   const mayBeDismissed = isCurrent() && (hasCode(defined(behavior)?.stopping) || hookRunOf(cell).usesSignal === true)
-  // A node of 0.5.0 reports no dismissal at all, so correct code would get the warning.
-  if (typeof answer !== 'string' && mayBeDismissed && threadSupports(core, address.home, 'supervisedGoroutines'))
+  if (typeof answer !== 'string' && mayBeDismissed)
     core.stateChecks.warnOnce(cell, `the goroutine '${address.protocol.name}' of '${behavior.name}' ${HAS_ENDED}`)
   if (typeof answer !== 'string' && !mayBeDismissed) {
     if (answer[0] === 'error') throw answer[1]
     return core.copyFor(answer[1], cell)
   }
   if (answer === 'different') earlier.giveBack()
-  // The earlier one may run on an older node, or its start may still be on the way.
+  // The start of the earlier one may still be on the way.
   if (answer === 'ended') core.stop(address, false).catch(() => {})
   while (cell.status === 'leaving') await statusChange(cell)
   if (isCurrent()) return await begin()
@@ -96,14 +89,6 @@ export function dismissReaders(cell: Cell, chan: Chan): void {
   if ((cell.extra?.origins ?? cell.extra?.supervisor) === undefined) return
   if (cell.status !== 'leaving' && cell.turn?.method.name !== 'stopping') return
   for (const goroutine of startedGoroutines(cell)) threadOf(cell).calls.markUnfinished(goroutine, channelIdOf(chan))
-}
-
-export function threadSupports(
-  { nodes }: ContextThread,
-  thread: number,
-  feature: Parameters<typeof supports>[1],
-): boolean {
-  return thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), feature)
 }
 
 /** Numbers for the channels that have never left this thread, and so have no id of their own. */
@@ -167,7 +152,6 @@ export async function endOf(runner: GoroutineRunner): Promise<AdoptionAnswer> {
 
 /** Resolves when a goroutine has ended: with false if it has ended by itself, and with true if not or if that is unknown. */
 export async function makesWay(core: ContextThread, goroutine: Address): Promise<boolean> {
-  if (!threadSupports(core, goroutine.home, 'supervisedGoroutines')) return true
   return typeof (await core.calls.adoptGoroutine(goroutine, 'await', []).catch(() => 'ended')) === 'string'
 }
 

@@ -23,7 +23,7 @@ import { isWanted } from '../supervision/recalled-services.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
-import { type AdoptionAnswer, endOf, threadSupports } from './goroutine-adoption.ts'
+import { type AdoptionAnswer, endOf } from './goroutine-adoption.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import type { GoroutineValue } from './goroutine.ts'
 import { closeMailbox, newMailbox, reasonOf, reportUnobserved } from './task.ts'
@@ -241,20 +241,10 @@ export class GoroutineSupervisor {
       void this.#start(entry)
     }
   }
-  onMoved(to: number): void {
-    const core = this.#core
+  onMoved(): void {
     for (const entry of this.entries.values()) {
       entry.awaited?.resolve(undefined)
       entry.awaited = undefined
-      const { run, spec } = entry.data
-      if (spec !== undefined && (spec[4] || entry.key !== entry.name) && !threadSupports(core, to, 'goroutineKinds')) {
-        const text = `the goroutine '${spec[0]}' has moved to a node with a Troupe older than 0.7.0, which ignores kind and queue; update that node`
-        core.stateChecks.warnOnce(this.#cell, text)
-      }
-      if (spec === undefined || threadSupports(core, to, 'supervisedGoroutines')) continue
-      const why = 'its actor has moved to a node with a Troupe older than 0.6.0'
-      core.stateChecks.warnOnce(this.#cell, `the goroutine '${spec[0]}' ends, as ${why}; update that node`)
-      if (run !== undefined) void core.calls.adoptGoroutine(run.address, 'replace', [])
     }
   }
   /** At the end of the actor's incarnation. The runs are its children, and stop as such. */

@@ -16,10 +16,9 @@ import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed,
 import { describeArguments } from '../supervision/argument-text.ts'
 import { askGoroutineToEnd } from '../supervision/cuts.ts'
 import { objectsIn } from '../values/objects-in.ts'
-import { threadOf as threadAt } from '../peers/thread-ids.ts'
+import { supports } from '../peers/release.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { ownCodec } from '../values/sendable.ts'
-import { threadSupports } from './goroutine-adoption.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { GoroutineCall, goroutineOf } from './goroutine.ts'
 import type { SpawnOptions } from './spawn.ts'
@@ -57,8 +56,6 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   checkOptionKeys('produce', options, OPTION_KEYS)
   if (endsWithOptions(what, args)) throw new InvalidCall(MISPLACED_OPTIONS)
   const { on, ...channelOptions } = options as ProduceOptions
-  if (on !== undefined && !threadSupports(core, threadAt(core, on, 'produce'), 'producers'))
-    throw new InvalidCall('produce: a producer needs a node with Troupe 0.7 or later; leave out on')
 
   const chan = core.channels.make(channelOptions)
   const [stream, sender] = [chan.ensureStream(), new Sender(chan, by.cell)]
@@ -70,7 +67,7 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   const call = (what as (...args: unknown[]) => unknown)(...args, sender)
   if (!(call instanceof GoroutineCall)) throw new InvalidCall(USAGE)
   const task = go(new GoroutineCall(call.goroutine, [...call.args, new Output(sender)]), { on })
-  if (!threadSupports(core, Task.addressOf(task).home, 'drainedProducers')) stream.handOn()
+  if (!supports(core.nodes.releaseOf(Task.addressOf(task).home), 'drainedProducers')) stream.handOn()
   // A producer on another node may outlive this system. But if that node is the one that closes, it may never begin.
   Task.observe(task).catch(
     (error: unknown) => (error instanceof SystemClosed && core.phase.isStopping) || stream.fail(error),

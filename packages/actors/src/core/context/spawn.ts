@@ -41,7 +41,7 @@ import type { ContextThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
 import { free } from '../buffers.ts'
 import { setStatus } from '../turns/status.ts'
-import { type AdoptionAnswer, dismissReaders, threadSupports } from './goroutine-adoption.ts'
+import { type AdoptionAnswer, dismissReaders } from './goroutine-adoption.ts'
 import { GoroutineSupervisor } from './goroutine-supervisor.ts'
 import type { Chan } from '../channels/channel.ts'
 import { collectStreams } from '../channels/ends.ts'
@@ -210,7 +210,8 @@ export class Spawning {
     const request: SpawnRequest = { call: 'go', behavior, init, options, by, parent, owner }
     const [started, streams, inputs] = collectStreams(() => this.#spawn(request))
     if (inputs.length > 0) {
-      if (!(started instanceof DeferredStart || threadSupports(this.#core, started.address.home, 'drainedProducers')))
+      const home = started instanceof DeferredStart ? undefined : started.address.home
+      if (home !== undefined && !supports(this.#core.nodes.releaseOf(home), 'drainedProducers'))
         for (const chan of inputs) chan.stream!.handOn()
       followReader(inputs, init, started.outcome, anchor !== undefined)
     }
@@ -361,10 +362,8 @@ export class Spawning {
     // Omit the optional spawn arguments if all are unset, as that is cheaper to encode. Other nodes always get all.
     if (home >= FIRST_REMOTE_THREAD || (parentRef ?? options.name ?? pinned) !== undefined)
       args.push(parentRef, options.name, pinned)
-    if (owner !== undefined && (home < FIRST_REMOTE_THREAD || supports(core.nodes.releaseOf(home), 'goroutineOwners')))
-      args.push(new ActorRef(owner, undefined))
-    if (call === 'go' && by?.extra?.run?.isExplicit === true && threadSupports(core, home, 'goroutineKinds'))
-      args[8] = true
+    if (owner !== undefined) args.push(new ActorRef(owner, undefined))
+    if (call === 'go' && by?.extra?.run?.isExplicit === true) args[8] = true
     try {
       core.nodes.spawnedOn(home)
       const outcome = core.calls.begin(home, call, args, true, by?.address, mustDeliver)

@@ -149,7 +149,7 @@ export class SupervisedTask {
       () => (known.entry = (by.extra?.supervisor as GoroutineSupervisor | undefined)?.entries.get(name)),
     )
   }
-  /** Without a name, the parts make an ordinary task that has ended. Nodes of 0.5.0 ignore the name. */
+  /** Without a name, the parts make an ordinary task that has ended. */
   static pack(task: SupervisedTask): [ActorRef, Outcome, mailbox?: Sender | undefined, name?: string] {
     const { entry, mailbox } = task.#known
     if (entry?.data.outcome !== undefined) return [task.#actor, entry.data.outcome]

@@ -20,7 +20,6 @@ import type { GoroutineRunner } from './goroutine-run.ts'
 import { closeMailbox, newMailbox, reasonOf, Task } from './task.ts'
 import { watchForCycle } from './task-cycle.ts'
 import { type ContextThread, threadOf } from './thread.ts'
-import { threadSupports } from './goroutine-adoption.ts'
 import { SupervisedTask } from './supervised-task.ts'
 
 /** `mailbox` is missing if the goroutine has ended, or if the task stands for an earlier goroutine, whose it is not. */
@@ -68,7 +67,7 @@ class TaskCopy {
     const core = this.#core
     const [{ address }, end] = this.#packed
     if (end instanceof Receiver && this.#outcome === undefined) {
-      if (threadSupports(core, address.home, 'ownValues')) void reportLoss(End.chanOf(end), address)
+      void reportLoss(End.chanOf(end), address)
       await End.chanOf(end).receive(undefined)
     }
     if (this.#by !== undefined) await core.calls.afterMessagesFrom(address.home, this.#by)
@@ -97,8 +96,7 @@ function packTask(task: Task): PackedTask {
     endChannels.set(task, { address, chan })
     // A value is being encoded, so no call can be sent now.
     core.later(0, () => {
-      if (threadSupports(core, address.home, 'ownValues'))
-        core.calls.followGoroutine(address, new Sender(chan, undefined))
+      core.calls.followGoroutine(address, new Sender(chan, undefined))
       reportEnd(chan, isAdopting ? endOfAdopted(task) : ended)
     })
   }

@@ -115,14 +115,14 @@ describe('releases', () => {
     expect(heard(both(releaseOf(7), releaseOf(5)))).toEqual([5, 7])
   })
   test('one that is too old learns the way up, whoever dials', () => {
-    const needs = (old: string, steps = '0.3.0') =>
-      `node ${old} has too old a Troupe: it needs version 0.3.0 or newer. First update each node to ${steps}, or stop all to update`
+    const needs = (old: string) =>
+      `node ${old} has too old a Troupe: it needs version 0.3.0 or newer. First update each node to 0.1.0, or stop all to update`
     expect(told(both(releaseOf(2), releaseOf(7, 3)))).toEqual([needs('a'), needs('a')])
     expect(told(both(releaseOf(7, 3), releaseOf(2)))).toEqual([needs('b'), needs('b')])
     const long = 'n'.repeat(63)
     const [current, preview] = [new Side('dialer', 'a', releaseOf(7, 3)), new Side('acceptor', long, releaseOf(0))]
     talk(current, preview)
-    expect(told([preview])).toEqual([needs(long, '0.1.0, then 0.3.0')])
+    expect(told([preview])).toEqual([needs(long)])
     expect(outcomes(both(releaseOf(7, 3), releaseOf(0)))).toEqual(['version', 'version'])
   })
 })

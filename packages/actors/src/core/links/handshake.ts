@@ -10,7 +10,7 @@
 import { LinkFailed, nodeId, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
 import { decodeMessage, encodeMessage, MAC, MESSAGE_BYTES } from './handshake-messages.ts'
 import type { Hello, HandshakeMessage, Proof, LinkState } from './handshake-messages.ts'
-import { RELEASE, type Release } from '../peers/release.ts'
+import { nextVersionFor, RELEASE, type Release } from '../peers/release.ts'
 
 /** The cryptography that a handshake needs: nonces, the MAC and a safe comparison. */
 export interface HandshakeCrypto {
@@ -174,15 +174,14 @@ export class Handshake {
     return refusal('other-node', `node ${other} was asked for at this address, but here is ${nodeId(found)}`)
   }
 
-  /** Returns a refusal if the peer's release is older than the oldest supported one. The preview of 0.1.0 sends 0. */
+  /** Returns a refusal if the peer's release is older than the oldest supported one. */
   #checkRelease({ name }: NodeIdentity, release: number): LinkRefusal | undefined {
     const { number, version } = this.#release.oldest
     if (release >= number) return undefined
-    const steps = release === 0 ? `0.1.0, then ${version}` : version
     // A refusal has room for 192 bytes, including the longest name.
     return refusal(
       'version',
-      `node ${name} has too old a Troupe: it needs version ${version} or newer. First update each node to ${steps}, or stop all to update`,
+      `node ${name} has too old a Troupe: it needs version ${version} or newer. First update each node to ${nextVersionFor(release)}, or stop all to update`,
     )
   }
 

@@ -162,7 +162,6 @@ export class Heartbeats {
       cluster: view?.cluster ?? '',
       founds: view === undefined && this.#node.seeds.founds(now),
       lists: this.#node.seeds.has(peer.id),
-      canBeLed: true,
       asks,
       number,
       at: this.#at,

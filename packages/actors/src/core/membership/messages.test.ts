@@ -13,7 +13,6 @@ const beat: HeartbeatWire = {
   cluster: 'a~1',
   founds: false,
   lists: false,
-  canBeLed: true,
   asks: true,
   number: 1,
   at: 12.5,
@@ -65,13 +64,10 @@ test.each([
   expect(attempt).toThrow(` ${path} is not a valid `)
 })
 
-test('earlier releases read a roster as one of which all vote', () => {
+test('a view is sent and stored with its members as `voters`, and its voters as `few`', () => {
   const wire = forWire({ ...beat, roster: led }) as { roster: unknown; motion: { best: { roster: unknown } } }
   expect(wire.roster).toEqual({ cluster: 'a~1', number: 1, voters: all, few: ['b~2'], by: 'a~1' })
   expect(wire.motion.best.roster).toEqual({ cluster: 'a~1', number: 1, voters: all, by: 'a~1' })
-  const { lists, canBeLed, asks, silences, ...earlier } = forWire(beat) as HeartbeatWire
-  expect(membershipMessage(earlier)).toMatchObject({ canBeLed: false, asks: false, silences: new Uint8Array() })
-  expect([lists, canBeLed, asks, silences.length]).toEqual([false, true, true, 4])
 })
 
 test('whatever comes, it is a message or garbled', () => {

@@ -23,8 +23,6 @@ export interface HeartbeatWire {
   readonly founds: boolean
   /** True if the receiver's address is one of the sender's seeds. */
   readonly lists: boolean
-  /** Always true. Without it, nodes of protocol 9 would make all members vote. */
-  readonly canBeLed: boolean
   /** True if the receiver should reply, unless it sends regular heartbeats to the sender anyway. */
   readonly asks: boolean
   /** The number of the sender's view; 0 while it has none. */
@@ -128,12 +126,10 @@ const bytes: Check<Uint8Array> = (value, path) =>
  * voters.
  */
 const silences: Check<Uint8Array> = (value, path) => {
-  if (value === undefined) return new Uint8Array()
   return value instanceof Uint8Array && value.length <= 2 * LIMITS.members ? value : wrong(path, 'list of silences')
 }
 const flag: Check<boolean> = (value, path) => (typeof value === 'boolean' ? value : wrong(path, 'boolean'))
 /** Validates a flag that the sender may omit, which means false. */
-const flagOrFalse: Check<boolean> = (value, path) => value !== undefined && flag(value, path)
 const state: Check<MemberRecordWire['state']> = (value, path) =>
   STATES.has(value) ? (value as MemberRecordWire['state']) : wrong(path, 'state of a member')
 const constant =
@@ -232,9 +228,8 @@ const beat = record<HeartbeatWire>({
   kind: constant('beat'),
   cluster: idOrNone,
   founds: flag,
-  lists: flagOrFalse,
-  canBeLed: flagOrFalse,
-  asks: flagOrFalse,
+  lists: flag,
+  asks: flag,
   number: count,
   at: time,
   heard: time,

@@ -10,6 +10,7 @@ import { type RemoteBehavior, toRemoteBehavior } from '../behaviors/by-name.ts'
 import { source } from '../behaviors/definition.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import { hasSentToChannels } from '../channels/remote/send-order.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { cutContext } from '../supervision/cuts.ts'
 import { arrive } from '../supervision/lifecycle.ts'
 import { Cell } from '../turns/cell.ts'
@@ -17,7 +18,7 @@ import { link, type MoveRequest } from '../turns/extra.ts'
 import { whilePacking } from '../turns/work/kept-work.ts'
 import { setStatus } from '../turns/status.ts'
 import { type Sealed, sealedBy } from '../values/sealed.ts'
-import { isShardedKey, takesBatches } from './key-batches.ts'
+import { isShardedKey } from './key-batches.ts'
 import { moveFailure, plainState } from './snapshot.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 
@@ -54,7 +55,7 @@ const mayBoard = (cell: Cell): boolean => cell.status === 'running' && cell.extr
 export function codeToCarry(shard: Cell, request: MoveRequest): LoadedBehavior | undefined {
   let key = shard.extra!.firstChild
   if (key === undefined || !isShardedKey(key) || request.isLastResort || withoutKeys.has(request)) return undefined
-  if (!takesBatches(threadOf(shard), request.to)) return undefined
+  if (request.to < FIRST_REMOTE_THREAD) return undefined
   while (key !== undefined && !mayBoard(key)) key = key.olderSibling
   return key?.loaded
 }

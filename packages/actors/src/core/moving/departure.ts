@@ -77,7 +77,7 @@ export class Departure {
     }
     for (const done of extra?.onRoom ?? []) void reportOutcome(core.calls.ready(address), done)
     core.handoffs.senders.left(address, to)
-    extra!.supervisor?.onMoved(to)
+    extra!.supervisor?.onMoved()
   }
   /** After an aborted move, delivers the calls that arrived for the actor meanwhile. */
   takeIn(): void {

@@ -12,7 +12,6 @@ import { source } from '../behaviors/definition.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import { type PackedActor, ticketAfter } from '../frames/move-frame.ts'
-import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { MoveRequest } from '../turns/extra.ts'
@@ -51,9 +50,6 @@ export function shardThreadOf(cell: Cell): number | undefined {
   if ((shard.cell ?? shard.route?.cell) !== undefined) return platform.thread
   const isLocated = shard.route !== undefined && shard.route.epoch > 0
   return (isLocated ? undefined : departedShards.get(cell.parent!)) ?? routes.threadIdOf(shard)
-}
-export function takesBatches({ nodes }: MovingThread, thread: number): boolean {
-  return thread >= FIRST_REMOTE_THREAD && supports(nodes.releaseOf(thread), 'keyBatches')
 }
 
 /** The shards and keys that are on their way to one thread. */
@@ -98,7 +94,7 @@ export class KeyBatches {
   /** Returns the number of the header for a key's offer, and sends it if it is new. Undefined: the offer has none. */
   announce(cell: Cell, { to, isLastResort }: MoveRequest): number | undefined {
     const window = this.#windows.get(to)
-    if (window === undefined || isLastResort || !takesBatches(this.#core, to) || !isShardedKey(cell)) return undefined
+    if (window === undefined || isLastResort || to < FIRST_REMOTE_THREAD || !isShardedKey(cell)) return undefined
     const [loaded, shard, { as, watchers }] = [cell.loaded!, cell.parent!, cell.extra!]
     const [watcher] = watchers?.values() ?? []
     if (watcher?.equals(shard) !== true) return undefined

@@ -24,7 +24,6 @@ import { dataOf, type PipeData } from '../turns/work/pipes.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { Moment } from '../values/local-numbers.ts'
 import { METHOD_SHIFT, TIMED } from '../frames/message.ts'
-import { takesBatches } from './key-batches.ts'
 import { refShortener, type ShortRef } from './ref-lists.ts'
 import { threadOf } from './thread.ts'
 import { standingWorkOf } from '../supervision/standing-work.ts'
@@ -160,7 +159,7 @@ function metadataOf(
   const isBatched = header !== undefined
   const local = extra.children().filter(child => carried?.has(child) !== true)
   const children = [...local.map(child => child.address), ...(extra.remoteChildren?.values() ?? [])]
-  const isShortened = children.length > 0 && takesBatches(threadOf(cell), to)
+  const isShortened = children.length > 0 && to >= FIRST_REMOTE_THREAD
   const runtimeState = runtimeStateOf(cell, carried)
   const { timers, watching, calls, heard, origin } = runtimeState
   const hasRuntimeState = timers.length + watching.length + calls.length + heard.length > 0 || origin !== undefined
@@ -238,7 +237,6 @@ function feedOf(cell: Cell): CallData[] {
   const standing = mayHaveStanding ? standingWorkOf(cell) : undefined
   if (extra?.feed === undefined && extra?.subscriptions === undefined && standing === undefined) return []
   const data = [extra!.feed?.data(), [...(extra!.subscriptions ?? [])]]
-  // Nodes of protocol 9 ignore a third item, but would refuse a new field.
   return [[FEED, standing === undefined ? data : [...data, standing]]]
 }
 export const FEED = '~feed'

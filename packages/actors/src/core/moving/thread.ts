@@ -103,7 +103,6 @@ export interface MovingThread extends SupervisionThread {
   readonly nodes: SupervisionThread['nodes'] & {
     isDown(thread: number): boolean
     /** The protocol release of a remote thread's node; 0 if it is not known. */
-    releaseOf(thread: number): number
     /** The threads of other nodes that this thread has had contact with and believes to be alive. */
     readonly met: readonly number[]
     /** All other threads in the cluster that may host actors. */

@@ -12,12 +12,7 @@ import type { KeysMoved } from '../moving/evacuation.ts'
 import { refShortener } from '../moving/ref-lists.ts'
 import { moveFailure } from '../moving/snapshot.ts'
 import type { CalledThread } from './call-schemas.ts'
-import {
-  type AdoptionAnswer,
-  type AdoptionWish,
-  answerAdoption,
-  threadSupports,
-} from '../context/goroutine-adoption.ts'
+import { type AdoptionAnswer, type AdoptionWish, answerAdoption } from '../context/goroutine-adoption.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -130,8 +125,6 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   async lostTree(address: Address, why: string): Promise<Left[] | undefined> {
     const { cell, gone } = this.#locate(address)
     if (cell !== undefined || gone) return await lostTree(this.core, cell, why)
-    // The call follows its actor, which may be on any node.
-    if (this.core.nodes.lacking('lostTrees') !== undefined) return undefined
     const answer = this.askActor(address, 'lostTree', [ref(address), why], false, () => this.lostTree(address, why))
     return (await answer.catch(() => undefined)) as Left[] | undefined
   }
@@ -163,7 +156,6 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const { cell, gone } = this.#locate(address)
     if (cell !== undefined || gone)
       return await answerAdoption(this.core, address, wish, channels, this.core.platform.thread)
-    if (!threadSupports(this.core, address.home, 'adoptedGoroutines')) return 'ended'
     const retry = (): Promise<AdoptionAnswer> => this.adoptGoroutine(address, wish, channels)
     const answer = this.askActor(address, 'adoptGoroutine', [ref(address), wish, channels], false, retry)
     return (await answer.catch(() => 'ended')) as AdoptionAnswer
@@ -172,25 +164,18 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const { core } = this
     const { cell, gone } = this.#locate(actor)
     const retry = (): Promise<unknown> => this.supervise(actor, name, request)
-    if (cell === undefined && !gone && threadSupports(core, core.routes.threadIdOf(actor), 'supervisedGoroutines')) {
-      const dropsKind = request[0] === 'go' && !threadSupports(core, core.routes.threadIdOf(actor), 'goroutineKinds')
-      const sent = dropsKind ? ['go', request[1].slice(0, 4)] : request
-      return await this.askActor(actor, 'supervise', [ref(actor), name, sent], false, retry)
-    }
+    if (cell === undefined && !gone)
+      return await this.askActor(actor, 'supervise', [ref(actor), name, request], false, retry)
     return await new Promise(resolve => {
       if (cell === undefined || !core.handoffs.departures.defers(cell, () => resolve(retry())))
         resolve(answerRequest(ref(actor), cell, name, request))
     })
   }
   markUnfinished(goroutine: Address, channel: string): void {
-    if (threadSupports(this.core, goroutine.home, 'supervisedGoroutines'))
-      this.#tell(goroutine, 'markUnfinished', channel)
+    this.#tell(goroutine, 'markUnfinished', channel)
   }
   askToEnd(address: Address): void {
-    // All nodes must know the call, as it follows an actor that has moved. The older call reaches no descendants.
-    const isLocal = this.#locate(address).cell?.extra?.run !== undefined
-    if (isLocal || this.core.nodes.lacking('endRequests') === undefined) this.#tell(address, 'askToEnd')
-    else void this.adoptGoroutine(address, 'replace', [])
+    this.#tell(address, 'askToEnd')
   }
   askServiceToEnd(goroutine: Address): void {
     if (goroutine.home < FIRST_REMOTE_THREAD) this.#tell(goroutine, 'askToEnd', 'its service')

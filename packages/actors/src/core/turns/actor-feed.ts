@@ -54,7 +54,7 @@ export interface SubscriptionWire {
   readonly args: readonly unknown[]
   /** The id of the last received event, from which the subscription resumes. Empty until the publisher answers. */
   at: string
-  /** Set if the subscriber's thread passes the events on (core/feeds/audience.ts). Older releases subscribe again. */
+  /** Set if the subscriber's thread passes the events on (core/feeds/audience.ts). */
   readonly isShared?: true
 }
 /** An actor's subscriptions to other actors' events, by the number that identifies each to its publisher. */

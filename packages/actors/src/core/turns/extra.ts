@@ -152,7 +152,7 @@ interface Supervisor {
   recall(isAwaited: boolean): boolean
   onArrived(): void
   onRunning(): void
-  onMoved(to: number): void
+  onMoved(): void
   end(): void
 }
 

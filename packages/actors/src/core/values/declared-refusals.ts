@@ -1,5 +1,5 @@
 // An application's own error classes as refusals. Such an error becomes a Refusal where user code throws it, and an instance
-// again where user code catches it. In between, hosts, stores, doors and older nodes see an ordinary Refusal.
+// again where user code catches it. In between, hosts, stores and doors see an ordinary Refusal.
 //
 // Invariants:
 // - The Refusal's `code` is the declared name, and its `data` has the error's enumerable fields, inherited ones too.

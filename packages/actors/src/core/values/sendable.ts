@@ -27,7 +27,7 @@ export interface Serializer<T> {
   readonly tag: string
   /** The schema for translating the packed value between processes. Only the system's own serializers have one. */
   readonly wire?: WireSchema
-  /** Set by `ownCodec`. Nodes of older releases do not know these serializers, and the store refuses their values. */
+  /** Set by `ownCodec`. The store refuses the values of these serializers. */
   readonly isOwn?: true
   /** Lets a serializer that is passed to a codec take over objects of other classes, for that codec only. */
   matches?(value: object): boolean

@@ -2,19 +2,13 @@
 import type { AnyRef } from '../../api/ref.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
 import { isWorthRetrying } from '../../core/moving/evacuation.ts'
-import { takesBatches } from '../../core/moving/key-batches.ts'
-import { threadOf } from '../../core/moving/thread.ts'
-import { supports } from '../../core/peers/release.ts'
+import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
 import { carriedBy } from '../../core/moving/carried-keys.ts'
 
-const MAX_BATCH_KEYS = 256
-
-/** How many actors `fetchKeys` takes at once. A request may be forwarded to any node, so all must know batches. */
-export function keysPerFetch(ctx: Sends): number {
-  return receiver(ctx).core.nodes.hosting.every(({ release }) => supports(release, 'keyBatches')) ? MAX_BATCH_KEYS : 1
-}
+/** How many actors `fetchKeys` takes at once. */
+export const MAX_BATCH_KEYS = 256
 
 /** `retry`: some keys may come at a later attempt. `evacuating`: their thread is sending all its actors away by itself. */
 export type FetchOutcome = 'done' | 'retry' | 'evacuating'
@@ -41,11 +35,11 @@ export async function fetchKeys(ctx: Sends, children: readonly AnyRef[]): Promis
   return needsRetry || moves.some(isWorthRetrying) ? 'retry' : 'done'
 }
 
-/** In a shard's `snapshot`: true if the shard is moving to a node that knows batches. Pass any ref of this thread. */
+/** In a shard's `snapshot`: true if the shard is moving to another node. Pass any ref of this thread. */
 export function isPackedForBatches(ref: AnyRef): boolean {
   const { packing } = (ref as unknown as ActorRef).address.core
   const cell = packing?.purpose === 'move' ? (packing.cell as Cell) : undefined
-  return cell !== undefined && takesBatches(threadOf(cell), cell.extra!.moving!.requests[0]!.to)
+  return cell !== undefined && cell.extra!.moving!.requests[0]!.to >= FIRST_REMOTE_THREAD
 }
 /** In a shard's `snapshot`: true if this child travels inside the shard, and so gets a new ref. */
 export function isCarried(child: AnyRef): boolean {

@@ -10,9 +10,7 @@ import { createHash } from 'node:crypto'
 import type { CallKey } from '../../core/actors/call.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
-import { supports } from '../../core/peers/release.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
-import { sites } from '../../hosting/routing/routing.ts'
 import { isMadeUpKey, KEY_TTL_MS } from './idempotency.ts'
 import { keyOf } from '../values.ts'
 
@@ -46,20 +44,15 @@ export class CallKeys {
     const { isPersistent } = ref.protocol
     const age = reportedAge === undefined ? undefined : this.#ageOf(Number(reportedAge), isPersistent)
     if (isMadeUpKey(scope.key)) return { key: hashOf(scope), digest, age, ...(isPersistent && { keepMs: KEY_TTL_MS }) }
-    return { ...(scope.isTell ? this.#keysOfTell(scope) : { key: hashOf(scope) }), digest, age }
+    // The gateways of 0.2.0 and 0.3.0 have stored a tell under another key than an ask, and a repeat must find it.
+    const alias = scope.isTell && { alias: { key: hashOf(scope), keepMs: KEY_TTL_MS } }
+    return { key: hashOf({ ...scope, isTell: false }), ...alias, digest, age }
   }
 
   #ageOf(reportedMs: number, isPersistent: boolean): number {
     const age = reportedMs > 1 ? reportedMs + MAX_TRANSIT_MS : Infinity
     // the first attempt may have passed a gateway of protocol 9, all of whose keys expire soon
     return age <= Math.max(this.#now() - this.#createdAt, isPersistent ? KEY_TTL_MS : 0) ? age : Infinity
-  }
-
-  /** A gateway of protocol 9 gives a tell another key than an ask. A repeat must find its call across an update. */
-  #keysOfTell(scope: KeyScope): Pick<CallKey, 'key' | 'alias'> {
-    const [shared, separate] = [hashOf({ ...scope, isTell: false }), hashOf(scope)]
-    const isUpdated = sites(this.#system).every(({ release }) => supports(release, 'oneKeyForTells'))
-    return { key: isUpdated ? shared : separate, alias: { key: isUpdated ? separate : shared, keepMs: KEY_TTL_MS } }
   }
 
   #now(): number {

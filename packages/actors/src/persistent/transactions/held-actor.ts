@@ -7,7 +7,7 @@ import type { CallKey } from '../../core/actors/call.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
 import { JOIN } from '../../core/behaviors/built-in.ts'
-import { Expired, isLoss, UnknownMethod } from '../../core/errors.ts'
+import { Expired, isLoss } from '../../core/errors.ts'
 import { isOverload } from '../../core/turns/overload/shedder.ts'
 import { Dialogue, type Message, type Order, type Report } from './dialogue.ts'
 import type { StoringThread } from '../thread.ts'
@@ -35,7 +35,7 @@ export class HeldActor {
   /** `hasWaited`: the transaction has waited long at the store's gate of this thread. */
   constructor(terms: JoinTerms, ref: RoutedRef, key: CallKey, hasWaited = false) {
     this.#dialogue = new Dialogue(terms.core, terms.cell, terms.until)
-    const args = hasWaited && terms.core.nodes.lacking('waitedJoins') === undefined ? [terms.ids, true] : [terms.ids]
+    const args = hasWaited ? [terms.ids, true] : [terms.ids]
     this.#last = this.joined = this.#join(terms, ref, key, args)
   }
 
@@ -56,8 +56,6 @@ export class HeldActor {
         const message = await ref.bound(cell, limits).askCall({ handler: JOIN, args, key })
         if (message !== undefined) return this.#dialogue.receive(message as Message<Report>)
       } catch (error) {
-        if (error instanceof UnknownMethod)
-          throw new UnknownMethod(`${ref.id} is on a node whose release has no transactions; update all nodes`, error)
         if (!isLoss(error) || losses++ > 0) throw error
         await core.sleep(RETRY_DELAY_MS)
       }

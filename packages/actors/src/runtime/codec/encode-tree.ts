@@ -7,8 +7,6 @@
 //   could belong to other code.
 // - Objects are numbered in the order of `enter`, which is the order in which decode-tree.ts meets them.
 
-import { nameOf } from '../../core/peers/thread-ids.ts'
-import type { Core } from '../../core/thread/core.ts'
 import { isLongAndNumeric } from '../../core/values/names.ts'
 import type { Native } from '../../core/values/natives.ts'
 import { Sealed } from '../../core/values/sealed.ts'
@@ -208,9 +206,6 @@ export class TreeEncoder extends Walk {
     if (number < 0 && kind.tag !== '' && !isCodec(kind)) {
       throw this.refusal(`a ${kind.tag} (there is no system where this goes)`)
     }
-    // Any node may get the value in the end, as messages follow their actors.
-    const older = kind.isOwn && this.#names && (this.#from as Partial<Core> | undefined)?.nodes?.lacking('ownValues')
-    if (older) throw this.refusal(`a ${kind.tag} (node '${nameOf(older.id)}' needs Troupe 0.5.0 to read it)`)
     const ordinal = this.count
     this.enterPending(value)
     let plain: unknown

@@ -6,7 +6,6 @@
 // Invariants:
 // - An id is removed only if no thread has needed it in three rounds, and no thread was lost during one of them.
 // - A removed id is freed in a later round at the earliest, when no thread can be reading its entry.
-// - Nothing is forgotten while a peer of an older release is linked, which takes an id's meaning for permanent.
 import { incarnationOf } from '../../core/membership/membership-view.ts'
 import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
 import type { RemoteThreads } from '../../core/remote-threads.ts'
@@ -26,7 +25,6 @@ export interface EndedNodesDeps {
   readonly lanes: { readonly lives: number; gone(thread: number): boolean }
   /** True if the hub has a session with the node that has not ended. */
   isLive(id: string): boolean
-  hasOlderPeer(): boolean
   /** Asks all threads to check these nodes. Each answers with `checked`. */
   check(ids: readonly string[]): void
   /** Drops what the hub keeps of these nodes and threads. */
@@ -77,7 +75,7 @@ export class EndedNodes {
     const { taken, capacity } = table
     if (now - this.#lastRoundAt < (2 * taken > capacity ? URGENT_INTERVAL_MS : ROUND_INTERVAL_MS)) return
     if (taken !== this.#lastTaken) this.#roundsLeft = ROUNDS_PER_CHANGE
-    if (this.#roundsLeft === 0 || this.#deps.hasOlderPeer()) return
+    if (this.#roundsLeft === 0) return
     this.#roundsLeft--
     this.#lastTaken = taken
     this.#lastRoundAt = now
@@ -106,9 +104,9 @@ export class EndedNodes {
   }
 
   #finish({ candidates, unanswered }: Round): void {
-    const { table, isLive, hasOlderPeer, forget } = this.#deps
+    const { table, isLive, forget } = this.#deps
     this.#round = undefined
-    if (unanswered.size > 0 || hasOlderPeer()) {
+    if (unanswered.size > 0) {
       for (const id of candidates) for (const index of table.of(id)) table.use(index)
       this.#roundsLeft = ROUNDS_PER_CHANGE
       return

@@ -43,7 +43,6 @@ import type { Link } from '../net/link.ts'
 import { FrameValidator, makeDeadlineRelative } from '../codec/wire-frame.ts'
 import { PeerTables, SentTables } from '../codec/wire-tables.ts'
 import type { RemoteThreads } from '../../core/remote-threads.ts'
-import { supports } from '../../core/peers/release.ts'
 import { EndedNodes } from './ended-nodes.ts'
 
 /** When this many bytes are queued for a local thread, other nodes must pause sending to it until LOW_BYTES remain. */
@@ -171,8 +170,6 @@ export class Hub {
       table: deps.tables.places,
       lanes,
       isLive: id => this.#peers.get(id)?.isEnded === false,
-      hasOlderPeer: () =>
-        this.#peers.values().some(({ link }) => link !== undefined && !supports(link.peer.release, 'reusedThreadIds')),
       check: ids => {
         for (const id of ids) this.#peers.get(id)?.resetReminders()
         this.tellAll('checkEndedNodes', [ids])

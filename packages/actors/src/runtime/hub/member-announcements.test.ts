@@ -39,7 +39,7 @@ class Cluster {
       links: this.#linksOf(name),
       codec: codecOf(name),
       lease: { renew() {} },
-      clocks: { vote() {}, receive() {} },
+      clocks: { read: () => ({}), vote() {}, receive() {} },
       now: () => this.#now,
       news() {},
     }
@@ -68,7 +68,7 @@ class Cluster {
       const copy = Uint8Array.from(bytes)
       this.#deliveries.push(() => this.nodes.get(to)!.beat(this.#link(to, from), copy, 0, copy.length))
     }
-    return { id: idOf(to), attached: true, peer: { release: 0 }, beat } as unknown as Link
+    return { id: idOf(to), attached: true, peer: { release: 14 }, beat } as unknown as Link
   }
 }
 

@@ -19,7 +19,7 @@ import { forWire, membershipMessage } from '../../core/membership/messages.ts'
 import { type NodeId, nodeIdOf } from '../../core/membership/membership-view.ts'
 import type { VoteRecord } from '../../core/membership/vote-records.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import { RELEASE, supports } from '../../core/peers/release.ts'
+import { RELEASE } from '../../core/peers/release.ts'
 import { AFTER_LAST_HANDOFF, type MemberNotification, type NodeInfo } from '../../core/peers/node-settings.ts'
 import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
 import { assertNever } from '../../core/platform.ts'
@@ -260,8 +260,8 @@ export class HubMembers {
       case 'send': {
         const link = links.get(effect.to as never)
         if (link === undefined || !link.attached) return
-        const hasTimes = effect.message.kind === 'beat' && supports(link.peer.release, 'clockReadings')
-        const { bytes, start, end } = codec.packWire({ ...forWire(effect.message), ...(hasTimes && clocks.read()) })
+        const times = effect.message.kind === 'beat' && clocks.read()
+        const { bytes, start, end } = codec.packWire({ ...forWire(effect.message), ...times })
         return link.beat(bytes.subarray(start, end))
       }
       case 'connect':

@@ -10,6 +10,7 @@ import { allDefined, checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { checkOption, checkTimeout } from '../../core/option-checks.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
+import { supports } from '../../core/peers/release.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import type { Core } from '../../core/thread/core.ts'
 import { receiver } from '../../hosting/host.ts'
@@ -89,7 +90,11 @@ export class Maintenance implements NodeMaintenance {
   async deleteReplicated(group: string): Promise<{ deleted: number }> {
     checkOption('deleteReplicated', 'group', group, typeof group === 'string' && group !== '', 'the name of a group')
     return await this.#change(`deleteReplicated ${group}`, { waitMs: MAX_WAIT_MS }, async hosts => {
-      this.#requireOfAll('deleteReplicated', 'deletedGroups', '0.8.0')
+      const old = this.#core.nodes.others.find(({ release }) => release > 0 && !supports(release, 'deletedGroups'))
+      if (old !== undefined)
+        throw new InvalidCall(
+          `deleteReplicated: all nodes need Troupe 0.8.0 or later; upgrade node ${nameOf(old.id)} first`,
+        )
       let deleted = 0
       for (const host of hosts) deleted += (await host.deleteReplicated?.(this.#system, group)) ?? 0
       return { deleted }
@@ -125,18 +130,12 @@ export class Maintenance implements NodeMaintenance {
     }
     return [...dataHosts.values()].toSorted((a, b) => Number(b.name === 'replicated') - Number(a.name === 'replicated'))
   }
-  #requireOfAll(call: string, feature: 'nodeMaintenance' | 'deletedGroups', version: string): void {
-    const old = this.#core.nodes.lacking(feature)
-    if (old !== undefined)
-      throw new InvalidCall(`${call}: all nodes need Troupe ${version} or later; upgrade node ${nameOf(old.id)} first`)
-  }
 
   /** `change` is the call's name, followed by its argument. */
   #change<T>(change: string, wait: WaitForLock, work: (hosts: readonly DataHost[]) => Promise<T>): Promise<T> {
     const call = change.split(' ')[0]!
     return this.#shutdown.untilClose(call, async () => {
       const hosts = this.#allHosts(call)
-      this.#requireOfAll(call, 'nodeMaintenance', '0.7.0')
       return await withChangeLock(this.#system, change, wait, () => work(hosts)).catch((error: unknown) => {
         wait.signal?.throwIfAborted()
         throw error

@@ -35,7 +35,7 @@ export interface ChangedPage extends ChangedRuns {
   /** The runs that were put off. */
   readonly queued?: readonly QueuedRun[]
 }
-/** Which runs to change. A node of protocol 9 knows only `after`, and so puts none off. */
+/** Which runs to change. */
 export interface PageRequest {
   readonly after?: string | undefined
   readonly putsOffQueued?: true

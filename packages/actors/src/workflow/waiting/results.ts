@@ -37,7 +37,7 @@ interface DeletedRun extends RunMark {
 export interface ResultWaiter {
   readonly reply: Later<unknown>
   readonly until: number
-  /** What the store held when the caller came to its latest actor. Older releases do not set it. */
+  /** What the store held when the caller came to its latest actor. */
   mark?: RunMark
 }
 

@@ -146,7 +146,7 @@ export function lacksMajority(ctx: ProxyContext): boolean {
   const { contacts, size } = ctx.state
   return size > 0 && contacts.filter(contact => !isPlaceGone(ctx, contact)).length * 2 <= size
 }
-export function knowsAllReplicas(ctx: ProxyContext): boolean {
+function knowsAllReplicas(ctx: ProxyContext): boolean {
   const { contacts, size } = ctx.state
   return contacts.length >= size && !contacts.some(contact => isPlaceGone(ctx, contact))
 }

@@ -15,8 +15,6 @@ export interface ReplicaPort {
   peer(member: string): Ref<ReplicaPeer> | undefined
   /** Returns a command that changes nothing. */
   emptyCommand(): Sealed
-  /** True if a member is known to run on a release that takes no messages in pieces. */
-  isOlder(member: string): boolean
   /** Serializes a value that is sent in pieces. */
   encode(value: object): Uint8Array
   /** Validates and deserializes the joined pieces of a value. */

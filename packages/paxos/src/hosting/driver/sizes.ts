@@ -26,10 +26,9 @@ function snapshotBytes({ state, sessions }: Snapshot): number {
 }
 
 /** Returns a warning for each limit of which a state of this size has used more than half. */
-export function sizeWarnings(bytes: number, isBesideDisk: boolean, hasOlderPeer: boolean): string[] {
+export function sizeWarnings(bytes: number, isBesideDisk: boolean): string[] {
   const limits: [applies: boolean, maxBytes: number, consequence: string][] = [
     [true, MAX_STATE_BYTES, 'its replicas may fail to store it: split the state over several groups'],
-    [hasOlderPeer, MAX_MESSAGE_BYTES, 'a replica on a node before version 0.7.0 cannot catch up: update all nodes'],
     [!isBesideDisk, MAX_MESSAGE_BYTES, 'its replicas cannot move to other nodes: use replicas(ref).replace instead'],
   ]
   return limits

@@ -1,9 +1,7 @@
 // Carries large messages between replicas. The sender offers such a message, and the receiver pulls it in pieces
 // (pieces.ts). To the log, a transfer is one slow message, and a failed transfer a lost one, which it sends again.
 //
-// Invariants:
-// - A replica pulls one message at a time, and only one that it needs. So repeated offers cost almost nothing.
-// - A node of an older release gets a message in one part, or not at all.
+// Invariant: a replica pulls one message at a time, and only one that it needs. So repeated offers cost almost nothing.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { LogMessage } from '../../log/messages.ts'
 import type { Replica } from '../../log/replica.ts'
@@ -12,7 +10,7 @@ import { isRepairMessage } from '../machine/state-repair.ts'
 import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'
 import { Assembly, type Piece, type PieceRequest, PieceSource, RECEIVER_TIMEOUT_MS } from './pieces.ts'
 import type { ReplicaPort } from './replica-port.ts'
-import { bytesOf, entryBytes, LARGE_BYTES, MAX_MESSAGE_BYTES, MIB, sizeWarnings } from './sizes.ts'
+import { bytesOf, entryBytes, LARGE_BYTES, MAX_MESSAGE_BYTES, sizeWarnings } from './sizes.ts'
 
 /** How long a receiver waits for a piece before it asks again. After the last wait, it takes other offers. */
 const PIECE_TIMEOUTS_MS = [1_000, 2_000, 4_000, 8_000]
@@ -63,7 +61,7 @@ export class Transfers {
   /** Sends a large message. A replica that `isClosing` will serve no pieces, so it sends only what fits a message. */
   send(to: string, message: Message, isClosing: boolean): void {
     const { spec, port, replica } = this.#deps
-    if (!isClosing && !port.isOlder(to)) {
+    if (!isClosing) {
       const subject = isRepairMessage(message) ? 'repair' : message.kind
       const id = this.source.offer(message, `${subject} ${to}`)
       return this.#post(to, {
@@ -71,13 +69,9 @@ export class Transfers {
       })
     }
     const fits = message.kind === 'install' && bytesOf(message) <= MAX_MESSAGE_BYTES
-    if (fits || (isClosing && nodeOf(to) === nodeOf(spec.member))) port.peer(to)?.tell.receive(spec.member, message)
-    else if (!isClosing)
-      this.#warnOnce(
-        `${to}: this replica cannot catch up, as a node before version 0.7.0 takes at most ${MAX_MESSAGE_BYTES / MIB} MiB: update its node`,
-      )
+    if (fits || nodeOf(to) === nodeOf(spec.member)) port.peer(to)?.tell.receive(spec.member, message)
   }
-  /** A transfer has the form of a `fetch` for nothing, which a replica that has just moved to an older release ignores. */
+  /** A transfer has the form of a `fetch` for nothing. */
   #post(to: string, transfer: Transfer): void {
     const message = { kind: 'fetch', decided: Number.MAX_SAFE_INTEGER, transfer } as const
     this.#deps.port.peer(to)?.tell.receive(this.#deps.spec.member, message)
@@ -152,10 +146,9 @@ export class Transfers {
     return Math.min(...this.#progress.values().map(({ decided }) => decided + 1))
   }
   warnOfSize(bytes: number): void {
-    const { spec, port, replica } = this.#deps
+    const { spec, port } = this.#deps
     const isBesideDisk = spec.isDurable && nodeOf(spec.member) === port.wall.node
-    const hasOlderPeer = replica.voters.some(voter => port.isOlder(voter))
-    for (const text of sizeWarnings(bytes, isBesideDisk, hasOlderPeer)) this.#warnOnce(`${spec.group}: ${text}`)
+    for (const text of sizeWarnings(bytes, isBesideDisk)) this.#warnOnce(`${spec.group}: ${text}`)
   }
   #warnOnce(text: string): void {
     if (!this.#warnings.has(text)) this.#deps.port.log('warn', text)

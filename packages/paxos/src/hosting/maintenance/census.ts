@@ -7,13 +7,12 @@
 // - Nodes answer at different moments. So a replica is behind only if it still lacks, a moment later, what another one
 //   had at first.
 import { after, type Context, type Ref, select, settled, SystemClosed, TroupeError } from '@troupe/actors'
-import { type Site, sites, supports } from '@troupe/actors/hosting'
+import { type Site, sites } from '@troupe/actors/hosting'
 import { nodesWithCode } from '@troupe/actors/internal'
 import { findNodeReplicas, type NodeReplicas, nodeReplicas, nodeReplicasOf } from '../node-replicas.ts'
 import { DataNodeSync } from '../placement/data-node-sync.ts'
-import { GROUPS_PER_QUERY, listed, type ListedReplica, unknownView } from '../storage/inventory.ts'
+import { GROUPS_PER_QUERY, type ListedReplica } from '../storage/inventory.ts'
 import { askStore } from '../storage/store-queries.ts'
-import { behaviorNameIn } from '../storage/stored-values.ts'
 import { type FoundReplica, type GroupSafety, isRetired, judgeGroup, needsRepair } from './group-safety.ts'
 
 export type By = Pick<Context, 'lookup'>
@@ -93,10 +92,6 @@ export class Census {
   get leaving(): string[] {
     return this.sites.filter(({ state }) => state === 'leaving').map(({ name }) => name)
   }
-  /** The nodes of releases that neither list their replicas' progress nor repair their own replicas. */
-  get older(): string[] {
-    return this.sites.filter(({ release }) => !supports(release, 'nodeMaintenance')).map(({ name }) => name)
-  }
   /** Waits a moment, and judges these groups again. */
   async recount(groups: readonly string[], ms = SETTLE_MS): Promise<void> {
     if (groups.length === 0) return
@@ -109,22 +104,20 @@ export class Census {
     for (const { behavior } of found)
       if (behavior !== undefined && !this.#capable.has(behavior))
         this.#capable.set(behavior, await nodesWithCode(this.#by, behavior))
-    const { answered, older } = this
+    const { answered } = this
     const withStore = answered.filter(node => this.disks.answers.has(node))
     const judge = (replicas: readonly FoundReplica[]): GroupSafety => {
       const { group, founder, isDurable, behavior = '' } = replicas[0]!
       const slot = this.named(group).find(({ latest }) => latest.founder === founder)?.decided
       const capable = this.#capable.get(behavior) ?? []
-      return judgeGroup(replicas, { answered: isDurable ? withStore : answered, capable, older, slot })
+      return judgeGroup(replicas, { answered: isDurable ? withStore : answered, capable, slot })
     }
     const byName = Map.groupBy(found, ({ group }) => group)
     for (const name of names ?? byName.keys())
       this.#groups.set(name, [...Map.groupBy(byName.get(name) ?? [], ({ founder }) => founder).values()].map(judge))
   }
   async #replicasOn(node: string, names: readonly string[] | undefined): Promise<FoundReplica[]> {
-    const replicas = await (this.older.includes(node)
-      ? this.#olderInventory(node, names)
-      : this.#inventory(node, names))
+    const replicas = await this.#inventory(node, names)
     return replicas.map(replica => ({ ...replica, node }))
   }
   async #inventory(node: string, names: readonly string[] | undefined): Promise<ListedReplica[]> {
@@ -136,16 +129,6 @@ export class Census {
       replicas.push(...(page?.replicas ?? []))
     }
     return replicas
-  }
-  /** An older node reports only which replicas it has, so each counts as current. */
-  async #olderInventory(node: string, names: readonly string[] | undefined): Promise<ListedReplica[]> {
-    const queried = names === undefined || names.length > GROUPS_PER_QUERY ? [undefined] : names
-    const specs = await this.#ask(node, registry => Promise.all(queried.map(group => registry.ask.seats(group))))
-    return (specs ?? []).flat().map(spec => ({
-      ...listed(spec, behaviorNameIn(this.#by, spec), unknownView(spec)),
-      isWhole: true,
-      last: Infinity,
-    }))
   }
   async #ask<T>(node: string, query: (registry: Ref<NodeReplicas>) => Promise<T>): Promise<T | undefined> {
     if (this.silent.has(node)) return undefined

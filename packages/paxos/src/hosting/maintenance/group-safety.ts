@@ -35,13 +35,11 @@ export interface GroupSafety {
 export interface Evidence {
   readonly answered: readonly string[]
   readonly capable: readonly string[]
-  /** The nodes of older releases, which cannot list their replicas without a disk. */
-  readonly older: readonly string[]
   /** The slot that a current replica must have. By default, the last one that any replica knows to be decided. */
   readonly slot?: number | undefined
 }
 
-export function judgeGroup(found: readonly FoundReplica[], { answered, capable, older, slot }: Evidence): GroupSafety {
+export function judgeGroup(found: readonly FoundReplica[], { answered, capable, slot }: Evidence): GroupSafety {
   const latest = found.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]!
   const decided = slot ?? Math.max(...found.map(replica => replica.decided))
   const members = latest.epoch >= 0 ? latest.voters : likelyVoters(found, latest.voters)
@@ -49,8 +47,7 @@ export function judgeGroup(found: readonly FoundReplica[], { answered, capable, 
     const replica = found.find(one => one.member === member)
     const node = replica?.node ?? nodeOf(member)
     if (!answered.includes(node)) return { member, node, state: 'absent' }
-    if (replica === undefined)
-      return { member, node, state: !latest.isDurable && older.includes(node) ? 'current' : 'lost' }
+    if (replica === undefined) return { member, node, state: 'lost' }
     // a replica whose behavior has been taken out of the program will never catch up, and must not hold up deployments
     const isCurrent = !capable.includes(node) || (replica.isWhole && replica.last >= decided)
     const isInDoubt = !isCurrent && !replica.isWhole && replica.epoch >= 0

@@ -2,7 +2,7 @@
 // the groups whose replica on this node needs a repair. Their supervisors do the rest.
 //
 // Invariants:
-// - Each node repairs its own replicas, and those of older releases that it shares a group with.
+// - Each node repairs its own replicas.
 // - A repair wakes only a few groups at a time, and one that hangs delays the others by a limited time.
 // - A lost or restored disk stays in doubt until no group can be missing from it (placement/hidden-groups.ts).
 import type { Context } from '@troupe/actors'
@@ -165,12 +165,12 @@ function logRepair(ctx: Monitor, state: MonitorState, behind: readonly GroupSafe
 
 /** Wakes the groups that this node has to repair, and waits for each. Returns true if any was repaired. */
 async function repairGroups(ctx: Monitor, state: MonitorState, census: Census): Promise<boolean> {
-  const [node, { older }] = [localNode(ctx), census]
+  const node = localNode(ctx)
   const isDue = (group: GroupSafety): boolean =>
     group.latest.isDurable &&
     group.capable.includes(node) &&
     !lacksMajority(group) &&
-    (group.spares.includes(node) || [node, ...older].some(name => isBehindOn(group, name)))
+    (group.spares.includes(node) || isBehindOn(group, node))
   const waiting = census.groups.filter(isDue).map(({ name }) => name)
   const deadlines = new Map<string, number>()
   let [hasRepaired, reportedAt] = [false, clock(ctx)]

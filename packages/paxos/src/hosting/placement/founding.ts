@@ -4,7 +4,7 @@
 // - The member of an absent node never starts under its founding name; a new member replaces it.
 // - All nodes know where a durable group may be before any of its replicas starts (data-nodes.ts).
 import type { Context } from '@troupe/actors'
-import { goneNodes, sites, environmentOf, supports } from '@troupe/actors/hosting'
+import { goneNodes, sites, environmentOf } from '@troupe/actors/hosting'
 import { quorumsOf } from '../../quorum.ts'
 import { Census } from '../maintenance/census.ts'
 import { isAbsent } from '../maintenance/group-safety.ts'
@@ -148,9 +148,8 @@ async function surelyUnstarted(
   missing: readonly string[],
 ): Promise<readonly string[]> {
   const up = missing.filter(member => nodesOf(ctx).includes(nodeOf(member)))
-  // only a disk of this release shows whether it replaces a lost one
-  const knowsLosses = spec.isDurable && sites(ctx).every(({ release }) => supports(release, 'nodeMaintenance'))
-  if (!knowsLosses) return up.length === missing.length ? missing : []
+  // only a disk shows whether it replaces a lost one
+  if (!spec.isDurable) return up.length === missing.length ? missing : []
   const disks = await syncLists(ctx, nodesOf(ctx))
   const doubtful = doubtfulNodes(disks, spec.founders.length)
   if (doubtful.length >= quorumsOf(spec.founders, spec.options.quorums).accept) return []

@@ -81,7 +81,7 @@ export function forgetStoredView(spec: ReplicaSpec | undefined): void {
   if (spec !== undefined) viewsFromLogs.delete(spec)
 }
 
-export function listed(
+function listed(
   spec: ReplicaSpec,
   behavior: string | undefined,
   view: VoterView,
@@ -98,7 +98,7 @@ export function listed(
 }
 
 /** The view of a replica whose log is not at hand. Any other replica's view takes precedence. */
-export function unknownView({ contacts, founders }: ReplicaSpec): VoterView {
+function unknownView({ contacts, founders }: ReplicaSpec): VoterView {
   return { epoch: -1, voters: contacts ?? founders, isWhole: false }
 }
 /** Returns undefined if the log is lost or in use. */

@@ -9,7 +9,7 @@ import { belongsTo, stopReplicas } from './deletions.ts'
 import { type Inventory, inventoryOf } from './inventory.ts'
 import { type NodeData, type NodeDataUpdate, updateNodeData } from './node-data.ts'
 import type { RegistryState } from '../node-replicas.ts'
-import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'
+import type { ReplicaSpec } from '../replica-spec.ts'
 import { resealedLog, specName, specRecord } from './stored-values.ts'
 import { applyPause, type PauseRequest, remainingPauseMs } from '../effects/tell-pause.ts'
 import { storedWakeNote, type WakeNote, wakeTime } from './wake-notes.ts'
@@ -25,13 +25,9 @@ export interface StoredReplica {
   readonly log: Stored<Sealed>
   readonly wake: WakeNote | undefined
 }
-/** The group of a key, and a slot that it has decided. */
-type KeyProgress = readonly [group: string, slot: number]
 export type StoreQuery =
   | { readonly for: 'sleep'; readonly group: string; readonly idle: number | undefined }
   | { readonly for: 'inventory'; readonly groups: readonly string[] | undefined }
-  | { readonly for: 'keys'; readonly sharedWith: string }
-  | { readonly for: 'lagging'; readonly keys: readonly KeyProgress[] }
   | { readonly for: 'schedule'; readonly group?: string }
   | { readonly for: 'stop'; readonly group: string }
   | { readonly for: 'logs'; readonly group: string }
@@ -41,10 +37,6 @@ export type StoreQuery =
 interface Answers {
   /** When a key that has just stopped must start again, in ms since 1970. The query also stores the key's `idle`. */
   sleep: number
-  /** The keys on this node that have a voter on the given node. Only nodes of 0.6 send this query and the next. */
-  keys: KeyProgress[]
-  /** Those of the given keys whose log on this node is missing or ends earlier. */
-  lagging: KeyProgress[]
   inventory: Inventory
   /** Stops the replicas without a disk of a group and its keys, which deletes them. */
   stop: void
@@ -76,9 +68,6 @@ export async function answerQuery(
   const { store, seats } = registryState
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
   const specsOf = (group: string): ReplicaSpec[] => [...(seats.get(group)?.values() ?? [])]
-  const keys = (): ReplicaSpec[] => specs().filter(({ options }) => options.isKeyed === true)
-  const votersOf = (spec: ReplicaSpec): readonly string[] =>
-    storedWakeNote(store!, spec.member)?.voters ?? spec.founders
   switch (query.for) {
     case 'sleep':
       for (const old of specsOf(query.group).filter(({ options }) => options.idle !== query.idle)) {
@@ -88,14 +77,6 @@ export async function answerQuery(
       }
       await store!.sync() // the replica's last vote may be on its way to the disk
       return Math.min(...specsOf(query.group).map(spec => wakeTime(store!, spec)))
-    case 'keys':
-      return keys()
-        .filter(spec => votersOf(spec).some(voter => nodeOf(voter) === query.sharedWith))
-        .map(({ group, member }): KeyProgress => [group, storedWakeNote(store!, member)?.slot ?? 0])
-    case 'lagging':
-      return query.keys.filter(([group, slot]) =>
-        specsOf(group).every(({ member }) => (store!.outline(member)?.last ?? -1) < slot),
-      )
     case 'schedule':
       return (query.group === undefined ? specs() : specsOf(query.group))
         .map(spec => ({ spec, at: wakeTime(store!, spec) }))

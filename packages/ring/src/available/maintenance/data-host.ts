@@ -5,7 +5,7 @@
 // - Nothing here moves data. A node is taken out of the member tables, as in a leave, and the new owners catch up.
 // - Each step follows from what the nodes report, so any node can repeat an interrupted operation.
 import { after, BehaviorUnavailable, InvalidCall, NodeLost, select, settled } from '@troupe/actors'
-import { clock, retry, type Sends, type Site, sites, supports } from '@troupe/actors/hosting'
+import { clock, retry, type Sends, type Site, sites } from '@troupe/actors/hosting'
 import type { DataHost, ReplicaMoveOptions } from '@troupe/actors/internal'
 import { reopenKeys } from '../../sharding/keys/reopen-keys.ts'
 import { storedFolders } from '../replica-store.ts'
@@ -76,11 +76,6 @@ function problemsOf({ groups }: Survey, find: (view: GroupView, group: string) =
 
 async function stopObstacles(by: Sends, node: string): Promise<string[]> {
   const first = await survey(by)
-  const old = sites(by).find(({ release }) => !supports(release, 'nodeMaintenance'))
-  if (old !== undefined) {
-    const problem = `its copies cannot be checked until node '${old.name}' runs Troupe 0.7.0 or later`
-    return problemsOf(first, view => (view.knows(node) ? problem : undefined))
-  }
   const compare = ({ groups }: Survey): string[] =>
     problemsOf(first, (view, group) => (groups.get(group) ?? view).stopObstacle(node, view))
   let obstacles = compare(first)

@@ -2,10 +2,9 @@
 import { isCarried, isPackedForBatches, refExpander, refShortener } from '@troupe/actors/internal'
 import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
 
-/** `isNamed` tells a node of protocol 9 that a replicated actor has its key already. */
-type FullRecord = KeyedActor & { isNamed: true; key: string }
+type FullRecord = KeyedActor & { key: string }
 /**
- * The records of all running children, for a node that knows batches. Flat lists are much cheaper to encode. A carried
+ * The records of all running children, for another node. Flat lists are much cheaper to encode. A carried
  * child is null, as it has no ref until it has arrived.
  */
 type Columns = [keys: string[], children: unknown[], used: number[]]
@@ -20,7 +19,7 @@ export function packLiveKeys(live: ReadonlyMap<string, KeyedActor>): LiveKeysWir
     // A replicated actor that is still starting is left out. The messages for it move too, and start it again.
     if (isHosted && ending) continue
     if (isHosted || ending || !(mayShorten ??= isPackedForBatches(child))) {
-      records.push({ key, child, isHosted, isNamed: true, resting, used, ending })
+      records.push({ key, child, isHosted, resting, used, ending })
       continue
     }
     keys.push(key)

@@ -5,7 +5,7 @@ import { sites } from '@troupe/actors/hosting'
 import { groupOf, type GroupSettings, nameOnNode } from '../group.ts'
 import type { OpenableRegion } from '../shard-region.ts'
 
-/** The argument with which a shard's `sweep` first asks for the node's `idle`. Nodes of protocol 9 only sweep. */
+/** The argument with which a shard's `sweep` first asks for the node's `idle`. */
 export const ASK_FOR_IDLE = 'idle'
 
 /** Resolves with undefined if this node has no region yet. Rejects if the region or the name registry is lost. */

@@ -9,7 +9,6 @@ import { withTimeout } from '../../timeout.ts'
 import type { Channels } from '../channels.ts'
 import type { ChannelEntry } from '../remote/entries.ts'
 import { flush, targetsOf, transfer, waitForEntries } from './handover.ts'
-import { hasFeature } from './lookup.ts'
 import { Proxy } from '../remote/proxy.ts'
 import { IS_DRAINED } from '../remote/readiness.ts'
 import { pack, ship } from './relocation.ts'
@@ -105,11 +104,10 @@ function isNeeded(entry: ChannelEntry): boolean {
 async function moveHome(channels: Channels, entry: ChannelEntry): Promise<void> {
   const { core } = channels
   const home = entry.chan!.home!
-  const canTake = (thread: number): boolean =>
-    hasFeature(core, thread, 'drainedChannels') && core.nodes.infoOf(thread)!.hosts !== false
+  const canTake = (thread: number): boolean => core.nodes.infoOf(thread)!.hosts !== false
   // The actors that have just moved have registered last.
   const targets = targetsOf(core, home.peers!.all.toReversed()).filter(canTake)
-  if (targets.length === 0) throw new Error('no other node that hosts actors runs Troupe 0.7 or later')
+  if (targets.length === 0) throw new Error('no other node hosts actors')
   const packing = pack(home, entry, Infinity)
   if (packing === undefined) throw new Error('one of its values cannot be sent')
   const proxy = new Proxy(channels, entry)

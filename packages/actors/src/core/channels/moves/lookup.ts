@@ -5,7 +5,6 @@
 // - While a thread looks for a home, it holds the frames for it in order (`ChannelEntry.held`).
 // - A channel counts as lost only when every thread has denied that it is the home, and none knows of a later move.
 import { birthOf, type ChannelKey, keyOf, serialOf } from '../../frames/channel-frame.ts'
-import { supports } from '../../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { ThreadNumber } from '../../values/local-numbers.ts'
 import type { Channels } from '../channels.ts'
@@ -21,13 +20,6 @@ export const keyToWire = (key: ChannelKey): KeyWire => [new ThreadNumber(birthOf
 export const keyFromWire = ([birth, serial]: KeyWire): ChannelKey => keyOf(birth.number, serial)
 
 type Location = [home: ThreadNumber, epoch: number]
-
-/** True if the thread's node takes part in the hand-over of channels. */
-export const takesChannels = (core: ChannelThread, thread: number): boolean =>
-  hasFeature(core, thread, 'channelHandover')
-export function hasFeature({ nodes }: ChannelThread, thread: number, feature: Parameters<typeof supports>[1]): boolean {
-  return thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), feature)
-}
 
 /** True if the thread's node leaves, has left or has closed. A node that is not known here may have left long ago. */
 export function mayHaveLeft({ nodes, peers }: ChannelThread, thread: number): boolean {
@@ -59,6 +51,8 @@ export function lookUp(channels: Channels, entry: ChannelEntry): boolean {
 }
 
 async function findHome(core: ChannelThread, { key, epoch }: ChannelEntry): Promise<Location | undefined> {
+  // A node that is not known here may have left long ago, and would not answer.
+  const isKnown = (thread: number): boolean => thread < FIRST_REMOTE_THREAD || core.nodes.infoOf(thread) !== undefined
   for (let latest = epoch, isMoving = true; isMoving && !core.phase.isStoppingAll;) {
     isMoving = false
     const { promise: found, resolve } = Promise.withResolvers<Location>()
@@ -70,7 +64,7 @@ async function findHome(core: ChannelThread, { key, epoch }: ChannelEntry): Prom
       latest = location[1]
       isMoving = true
     }
-    const asks = core.nodes.everywhere.filter(thread => takesChannels(core, thread)).map(ask)
+    const asks = core.nodes.everywhere.filter(isKnown).map(ask)
     const location = await Promise.race([found, Promise.all(asks).then(() => undefined)])
     if (location !== undefined) return location
     if (isMoving) await core.sleep(RETRY_DELAY_MS)

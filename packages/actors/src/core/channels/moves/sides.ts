@@ -11,7 +11,7 @@ import type { Channels } from '../channels.ts'
 import type { ChannelEntry } from '../remote/entries.ts'
 import { leftError } from '../errors.ts'
 import type { Home } from '../home.ts'
-import { hasFeature, keyToWire } from './lookup.ts'
+import { keyToWire } from './lookup.ts'
 import type { ChannelPeer, ChannelPeers } from '../remote/peers.ts'
 
 /** The two sides of a channel, as flags. */
@@ -41,19 +41,19 @@ const UNUSED_SHIFT = 1
 /** The sides that live on in actors that have moved, or in messages. */
 const SURVIVING_SHIFT = 3
 const PINS_SHIFT = 5
-/** The sides that were not cut, and those that may have been. Release 11 would read both as pins. */
+/** The sides that were not cut, and those that may have been. */
 const FINISHED_SHIFT = 26
 const DOUBTED_SHIFT = 28
 const MAX_PINS = 2 ** (FINISHED_SHIFT - PINS_SHIFT) - 1
 
-export function departureOf({ known, givenSides, movedSides, pins }: ChannelEntry, isComplete: boolean): number {
+export function departureOf({ known, givenSides, movedSides, pins }: ChannelEntry): number {
   const { untracked = 0, ofActors = 0 } = known?.holders ?? {}
   const cut = known?.holders?.cut(known) ?? 0
   const unfinished = cut | untracked
   const surviving = movedSides | (pins > 0 ? givenSides : 0)
   const sides = ((unfinished & ~givenSides || cut) << UNUSED_SHIFT) | (surviving << SURVIVING_SHIFT)
   const details = ((BOTH_SIDES & ~unfinished) << FINISHED_SHIFT) | ((unfinished | ofActors) << DOUBTED_SHIFT)
-  return 1 | sides | (Math.min(Math.max(0, pins), MAX_PINS) << PINS_SHIFT) | (isComplete ? details : 0)
+  return 1 | sides | (Math.min(Math.max(0, pins), MAX_PINS) << PINS_SHIFT) | details
 }
 function noteDeparture(peers: ChannelPeers, user: Home | ChannelPeer, report: number): void {
   const sidesAt = (shift: number): number => (report >> shift) & BOTH_SIDES
@@ -73,7 +73,7 @@ export function departed({ peers, core }: Home, peer: ChannelPeer, report: numbe
 /** Counts the home's own thread as departed. Returns the sides that are lost for sure; the next home checks the others. */
 export function sidesLostWithHome(home: Home, entry: ChannelEntry): number {
   const peers = home.peers!
-  noteDeparture(peers, home, departureOf(entry, true))
+  noteDeparture(peers, home, departureOf(entry))
   entry.pins = 0
   // A close also stops the goroutines that this node's actors have on other nodes.
   if (home.core.phase.isStoppingAll) peers.doubtedSides = BOTH_SIDES
@@ -110,7 +110,7 @@ export async function checkSides(peers: ChannelPeers): Promise<void> {
   const serial = ++peers.checks
   if (peers.isChecking || all.some(isDeparting)) return
   const ask = async ({ thread }: ChannelPeer): Promise<Holdings> => {
-    if (thread === core.platform.thread || !hasFeature(core, thread, 'channelHolders')) return UNKNOWN
+    if (thread === core.platform.thread) return UNKNOWN
     return (await core.calls.ask(thread, 'channelSides', keyToWire(entry.key)).catch(() => UNKNOWN)) as Holdings
   }
   if (home.state !== 'open' || channels.closed !== undefined) return

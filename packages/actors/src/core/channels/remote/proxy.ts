@@ -17,7 +17,6 @@ import type { Chan, ChannelOverflow } from '../channel.ts'
 import type { Port } from '../ring/port.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { CAN_RECEIVE, CAN_SEND, RemoteReadiness } from './readiness.ts'
-import { hasFeature, takesChannels } from '../moves/lookup.ts'
 import { SendSlots } from './send-slots.ts'
 import type { Wait } from '../waiter.ts'
 import type { ChannelThread } from '../thread.ts'
@@ -28,7 +27,7 @@ const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
 const BLIND_POLL =
-  'a try cannot reach a channel on another node, except to send into the buffer of Troupe 0.5 or later; use send or receive with a deadline, or select with after(1)'
+  'a try cannot reach a channel on another node, except to send into its buffer; use send or receive with a deadline, or select with after(1)'
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
@@ -90,7 +89,7 @@ export class Proxy extends TimerNode {
 
   /** Tells the home that no code on this thread uses the channel. Returns false if it cannot. */
   reportIdle(): boolean {
-    return hasFeature(this.core, this.entry.homeThread, 'drainedChannels') && this.#post(frame.IDLE, 0)
+    return this.#post(frame.IDLE, 0)
   }
 
   /** Stops the proxy because the channel is broken for this thread. */
@@ -166,8 +165,7 @@ export class Proxy extends TimerNode {
   }
   get canPrefetch(): boolean {
     if (this.#isBroken || this.readiness?.isDrained === true || this.core.channels.closed !== undefined) return false
-    const { homeThread } = this.entry
-    return homeThread >= FIRST_REMOTE_THREAD && hasFeature(this.core, homeThread, 'prefetch')
+    return this.entry.homeThread >= FIRST_REMOTE_THREAD
   }
   /** Lets the home answer the receive that enters next with up to `count` values. */
   prefetch(count: number): void {
@@ -178,18 +176,15 @@ export class Proxy extends TimerNode {
   }
   /** Announces that the receiver with this ticket was stopped, so that the home waits for a value that it has sent. */
   abandon(ticket: number): void {
-    if (this.#postIfSupported(frame.ABANDON, ticket)) this.#hasAbandoned = true
+    if (this.#post(frame.ABANDON, ticket)) this.#hasAbandoned = true
   }
-  /** Returns a value to the home. False if the home is lost, or of an older release. */
+  /** Returns a value to the home. False if the home is lost. */
   putBack(value: HeldValue): boolean {
-    return this.#postIfSupported(frame.PUT_BACK, 0, value)
+    return this.#post(frame.PUT_BACK, 0, value)
   }
   /** True if a value for a stopped receiver may still arrive. A thread that ends polls this before it unregisters. */
   awaitsLateValue(): boolean {
     return this.#hasAbandoned && !this.flush()()
-  }
-  #postIfSupported(op: number, ticket: number, value?: HeldValue): boolean {
-    return hasFeature(this.core, this.entry.homeThread, 'returnedValues') && this.#post(op, ticket, value)
   }
   /** Answers a remote channel's request to lock one of this thread's selects: `op` is HELD (locked) or BUSY. */
   answer(op: number, ticket: number): void {
@@ -198,8 +193,7 @@ export class Proxy extends TimerNode {
 
   close(mayBeClosed = false): void {
     this.closed = this.#hasSentClose = true
-    const isLenient = mayBeClosed && takesChannels(this.core, this.entry.homeThread)
-    this.#post(isLenient ? frame.CLOSE_IF_OPEN : frame.CLOSE, this.slots.takeCredit())
+    this.#post(mayBeClosed ? frame.CLOSE_IF_OPEN : frame.CLOSE, this.slots.takeCredit())
   }
 
   /** Handles CLOSED. */
@@ -256,9 +250,7 @@ export class Proxy extends TimerNode {
   flush(): () => boolean {
     const { platform } = this.core
     const flushes = this.#flushes
-    // A home of an earlier release would take the frame for a real switch.
-    const isNeeded = this.sent !== this.#flushedTo && takesChannels(this.core, this.entry.homeThread)
-    if (isNeeded && this.#post(frame.FLUSH, 0)) flushes.push({ at: platform.now() })
+    if (this.sent !== this.#flushedTo && this.#post(frame.FLUSH, 0)) flushes.push({ at: platform.now() })
     this.#flushedTo = this.sent
     const latest = flushes.at(-1)!
     return () => this.#isBroken || !flushes.includes(latest)

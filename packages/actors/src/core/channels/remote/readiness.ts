@@ -17,7 +17,7 @@ export const IS_DRAINED = 4
 /** A select waits for an answer twice as long as the home's last answer took, within these bounds. */
 const MIN_TIMEOUT_MS = 50
 const MAX_TIMEOUT_MS = 5_000
-/** A silent home is tried again after this many timeouts. It may be of a release that answers no probes. */
+/** A silent home is tried again after this many timeouts. */
 const TIMEOUTS_PER_RETRY = 10
 
 export class RemoteReadiness {

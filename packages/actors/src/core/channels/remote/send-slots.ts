@@ -9,7 +9,6 @@ import { PUT, PUT_BY_GAUGE, PUT_BY_REPORT } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import type { ChannelEntry } from './entries.ts'
 import { Gauge } from './gauge.ts'
-import { takesChannels } from '../moves/lookup.ts'
 import { MAX_ROOM, wrappedTries } from './room.ts'
 import type { ChannelThread } from '../thread.ts'
 
@@ -68,11 +67,7 @@ export class SendSlots {
 
   /** True if a try that gets no slot has found the buffer full. Otherwise only the home can tell. */
   get knowsRoom(): boolean {
-    const { capacity, overflow, held, homeThread } = this.#entry
-    if (capacity === 0 || overflow !== 'wait') return false
-    // A home that is being looked for may be on any node.
-    const homes = held === undefined ? [homeThread] : this.#core.nodes.everywhere
-    return homes.every(thread => takesChannels(this.#core, thread))
+    return this.#entry.capacity > 0 && this.#entry.overflow === 'wait'
   }
   findGauge(): Gauge | undefined {
     const { capacity, homeThread, key } = this.#entry

@@ -1,12 +1,6 @@
 // The control calls that move and find the homes of channels. Operations on channels have frames of their own.
 import { drainHomes, usedChannels } from '../../channels/moves/drain.ts'
-import {
-  handOver,
-  type HandoverStep,
-  settleOlderPeers,
-  type TakeCall,
-  takeHome,
-} from '../../channels/moves/handover.ts'
+import { handOver, type HandoverStep, type TakeCall, takeHome } from '../../channels/moves/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../../channels/moves/lookup.ts'
 import { holdingsOf } from '../../channels/moves/sides.ts'
 import type { ChannelState, ForwardingRecord } from '../../channels/moves/relocation.ts'
@@ -25,7 +19,8 @@ export const channelCalls = {
   usedChannels: byNode((core, [ms]: [number]) => usedChannels(core.channels, ms)),
   drainChannels: byNode((core, call: [ms: number, used: number[] | undefined]) => drainHomes(core.channels, ...call)),
   takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
-  settleChannels: byAll([], (core, _: [], from) => settleOlderPeers(core.channels, from)),
+  /** A leaving node of 0.7.0 calls this if it does not know the release of a channel's peer yet. Nothing needs settling. */
+  settleChannels: byAll([], () => {}),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
   channelSides: byAll(['thread', 'whole'], (core, key: KeyWire) => holdingsOf(core.channels, keyFromWire(key))),
 }

@@ -6,7 +6,7 @@ import type { TroupeError } from '../../errors.ts'
 import { type NumberedMessage, receiveNumbered } from '../../messaging/once.ts'
 import { waitForRoom } from '../../supervision/lifecycle.ts'
 import { queuePipedResult } from '../../turns/queues/end-notices.ts'
-import { failPipe, pipeOf } from '../../turns/work/pipes.ts'
+import { pipeOf } from '../../turns/work/pipes.ts'
 import { byAll, byHub, list, cellOf } from '../call-schemas.ts'
 
 export const messageCalls = {
@@ -35,7 +35,7 @@ export const messageCalls = {
     (core, [ref, incarnation, number, error]: [ActorRef, number, number, TroupeError]) => {
       const cell = cellOf(core, ref)
       const pipe = cell && pipeOf(cell, incarnation, number)
-      if (pipe !== undefined) failPipe(cell!, pipe, error)
+      if (pipe !== undefined) cell!.fault(error, pipe.method, undefined)
     },
   ),
   /** Replies once all messages that this thread has sent to a keyed (sharded) actor have passed that actor's router. */

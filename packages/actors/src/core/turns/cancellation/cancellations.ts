@@ -6,12 +6,9 @@
 // Invariants:
 // - The thread that has the ask speaks first, so a cancellation needs no route through routers, forwards and moves.
 // - Only `cancelAsk`'s answer lets a caller say `ran: 'no'` of an ask that has left its hands.
-// - A node of an earlier release is sent neither call. The deadline still reaches a handler that it asks.
 import type { Ask, Asker } from '../../actors/ask.ts'
 import { declaresCancellable } from '../../behaviors/definition.ts'
 import { layersIn } from '../../behaviors/traits.ts'
-import { supports } from '../../peers/release.ts'
-import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { withTimeout } from '../../timeout.ts'
 import { CancellableAsk } from './cancellable-ask.ts'
 import type { Cell } from '../cell.ts'
@@ -48,7 +45,7 @@ export class Cancellations {
     if (thread !== platform.thread) scheduler.readClockEveryTurn(true)
     if ((this.#early.get(ask.key) ?? -Infinity) > platform.now()) ask.cancel(false)
     else if (thread === platform.thread) this.follow(thread, number)
-    else if (this.#understands(thread)) calls.send(thread, 'followAsk', [number])
+    else if (!this.#core.peers.hasLost(thread)) calls.send(thread, 'followAsk', [number])
     return ask
   }
   /** Cancels the ask `number` of `thread`. Returns true if it was queued here, and so will never run. */
@@ -76,12 +73,6 @@ export class Cancellations {
   #keyOf(thread: number, number: number): string {
     return `${this.#core.threadIds.text(thread)} ${number}`
   }
-  #understands(thread: number): boolean {
-    const { nodes, peers } = this.#core
-    return (
-      !peers.hasLost(thread) && (thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), 'cancelledAsks'))
-    )
-  }
 
   // ── on the caller's thread ────────────────────────────────────────────────────────────────────────────────────
 
@@ -102,7 +93,7 @@ export class Cancellations {
     const { thread: self, number } = ask.handle()
     this.cancel(self, number, false)
     for (const thread of nodes.everywhere)
-      if (this.#understands(thread)) calls.send(thread, 'cancelAsk', [number, false])
+      if (!this.#core.peers.hasLost(thread)) calls.send(thread, 'cancelAsk', [number, false])
   }
   /** Returns an actor's scope. The code behind `select` gets it here, so that importing Troupe loads no scopes. */
   scopeOf(cell: Cell): CancelScope {
@@ -121,7 +112,7 @@ export class Cancellations {
     const isUnfollowed = followers.length === 0
     const threads = isUnfollowed && !isExpired ? this.#likelyHolders(ask) : followers
     const answers = threads
-      .filter(thread => thread !== self && this.#understands(thread))
+      .filter(thread => thread !== self && !this.#core.peers.hasLost(thread))
       .map(thread => core.calls.ask(thread, 'cancelAsk', [number, isExpired], isUnfollowed).catch(() => false))
     if (answers.length === 0) return false
     return withTimeout(core, MAX_ANSWER_WAIT_MS, Promise.all(answers)).then(all => all?.includes(true) === true)

@@ -4,8 +4,6 @@
 // thread on which asks queue up tells all others. That happens long before the first of those asks expires.
 //
 // Invariant: a backlog counts for as long again as the ask at its head has waited.
-import { supports } from '../../peers/release.ts'
-import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import type { TurnThread } from '../thread.ts'
 
 /** The shortest time for which a backlog counts. It is announced again after half of its time, so at most 4 times a second. */
@@ -33,9 +31,7 @@ export class Backlog {
     this.#announcedUntil = now + ms
     this.extend(ms)
     const { calls, nodes, peers } = this.#core
-    for (const thread of nodes.everywhere)
-      if (!peers.hasLost(thread) && (thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), 'backlogs')))
-        calls.send(thread, 'backlog', [ms])
+    for (const thread of nodes.everywhere) if (!peers.hasLost(thread)) calls.send(thread, 'backlog', [ms])
   }
   extend(ms: number): void {
     this.#until = Math.max(this.#until, this.#core.platform.now() + ms)

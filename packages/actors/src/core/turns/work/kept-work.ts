@@ -54,7 +54,6 @@ export const purposeOfPacking = (cell: Cell): PackingPurpose | undefined =>
 export function hasImmovableWork(cell: Cell): boolean {
   if (!hasWorkUnderWay(cell)) return false
   const { extra, core } = cell
-  if (core.nodes.lacking('ownValues') !== undefined) return true
   if (extra?.waits?.has(isOwnWork) === true) return true
   const { entries } = extra!.underWay!
   const now = core.platform.now()

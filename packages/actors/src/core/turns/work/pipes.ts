@@ -5,8 +5,7 @@
 import { inMessage } from '../../actors/display-names.ts'
 import type { Cell } from '../cell.ts'
 import { ThreadNumber } from '../../values/local-numbers.ts'
-import { isCausedBy, isCut, type TroupeError, TurnEnded, WorkCut } from '../../errors.ts'
-import { FIRST_REMOTE_THREAD } from '../../platform.ts'
+import { WorkCut } from '../../errors.ts'
 
 export interface Pipe {
   /** The thread that holds the promise. */
@@ -37,15 +36,6 @@ export function end({ extra }: Cell, number: number): Pipe | undefined {
  */
 export function pipeOf(cell: Cell, incarnation: number, number: number): Pipe | undefined {
   return (cell.extra?.endedIncarnations ?? 0) === incarnation ? end(cell, number) : undefined
-}
-/** Faults the actor for a promise that was rejected on its previous thread. */
-export function failPipe(cell: Cell, { thread, method }: Pipe, cause: TroupeError): void {
-  // A node of protocol 9 ends the `ctx` of an actor that moves with a bare TurnEnded.
-  const isUnmarkedCut = thread >= FIRST_REMOTE_THREAD && !isCut(cause) && isCausedBy(cause, TurnEnded)
-  if (!isUnmarkedCut) return cell.fault(cause, method, undefined)
-  const { id } = cell.address
-  const text = `${inMessage(id)}: the work that was piped to '${method}' was cut by a move`
-  cell.fault(new WorkCut(text, { actor: id, method, ran: 'unknown', cause }), method, undefined)
 }
 /** Faults the actor for each pipe whose promise was on a lost thread. An orderly end of the thread is a cut. */
 export function endLost(cell: Cell): void {
