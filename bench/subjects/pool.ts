@@ -9,7 +9,7 @@ import { compilePrograms } from './programs.ts'
 
 const PEERS = ['one thread', 'piscina', 'multithreading']
 const VARIANTS = ['troupe, select', 'troupe, main feeds']
-/** A trial takes seconds, and varies little. */
+/** Three rounds suffice, as a trial takes seconds and varies little. */
 const ROUNDS = 3
 
 const within = (times: number, against: string): Goal => ({ kind: 'ratio', against, atLeast: 1 / times })

@@ -43,7 +43,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
 }
 const TIMEOUT_MS = 80_000
 
-/** The fastest of many short runs, as the first ones are not compiled yet and others may lose their core. */
+/** Measures this machine's speed. The fastest of many runs counts, as some are not compiled yet or lose their core. */
 function stepsPerMicrosecond(): number {
   const steps = 500_000
   const times = Array.from({ length: 100 }, (_, id) => {

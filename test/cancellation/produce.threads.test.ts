@@ -55,7 +55,7 @@ const slowToEnd = goroutine(import.meta, 'slowToEnd', async (ctx, out: Sender<nu
     await ctx.shield(() => ctx.sleep(200))
   }
 })
-test('cancel() resolves if the system closes meanwhile', async () => {
+test('cancel() of a producer resolves if the system closes meanwhile', async () => {
   const system = await createTestSystem({ threads: 0 })
   const values = system.produce(slowToEnd)
   await values.receive()

@@ -65,7 +65,7 @@ describe.for([0, 1])('with %i nodes', nodes => {
       ['write', { restart: true }],
       ['enqueue', { kind: 'service' }],
       ['enqueue', {}],
-    ] as const)('lets a hook %s through a goroutine with %j', ([how, options]) =>
+    ] as const)('lets a stopping hook %s through a goroutine with the options %j', ([how, options]) =>
       staged(async sim => {
         await sim.spawn(meter, { target: await spawnArchive(sim, options), how })
         await end(sim)
@@ -75,7 +75,7 @@ describe.for([0, 1])('with %i nodes', nodes => {
         )
       }),
     )
-    test("lets the service write before its own actor's hook runs", () =>
+    test('lets a service finish its writes before the stopping hook of its own actor runs', () =>
       staged(async sim => {
         await sim.spawn(meter, { target: await spawnArchive(sim, undefined, tidyArchive), how: 'enqueue' })
         await end(sim)
@@ -92,7 +92,7 @@ describe.for([0, 1])('with %i nodes', nodes => {
       await sim.sleep(50)
       expect([await sigterm(sim), notes]).toEqual([0, ['a', 'b', 'c']])
     }))
-  test('a call that does not need the service leaves its backlog alone', () =>
+  test('a call in a shutdown that does not need the service does not restart it on its backlog', () =>
     staged(async sim => {
       const target = await spawnArchive(sim)
       await sim.spawn(meter, { target, how: 'status' })
@@ -102,7 +102,7 @@ describe.for([0, 1])('with %i nodes', nodes => {
       expect(notes.length).toBeLessThan(6)
     }))
 
-  test('a long poll that nothing waits for lets the service take no further job', () =>
+  test('an open long poll does not make a service take further jobs in a shutdown', () =>
     staged(async sim => {
       const target = await spawnArchive(sim)
       target

@@ -84,7 +84,7 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
     expect(total).toEqual(kind === 'plain' ? expect.toSatisfy((chunks: number) => chunks > 3) : 3)
     expect(await post('add', bodyOf(3, 'whole'), RETRY)).toBe(total)
   })
-  test('keeps no answer of a handler that has caught the cut', async () => {
+  test('is not remembered under its idempotency key if the handler has caught the cut', async () => {
     const post = await open()
     expect(await post('tryAdd', bodyOf(2, 'cut'))).toBe('cut')
     expect(await post('tryAdd', bodyOf(3, 'whole'), RETRY)).toBe('whole')
@@ -100,7 +100,7 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
   })
 })
 
-test('a repeat gets the first reply in the format that it accepts', async () => {
+test('a call that is repeated under its idempotency key gets the first reply in the format that it accepts', async () => {
   const system = await openSystem()
   const ref = await system.spawn(desk)
   const api = gateway(system, { desk: door(ref, { calls: ['ticket'], allow: anyone }) })
@@ -175,7 +175,7 @@ test.each([
   expect(await ref.ask.ran()).toEqual(isRevoked ? [] : ['a'])
 })
 
-test('a dismissal during identify ends the feed of its user, and of no other', async () => {
+test('api.dismiss during identify ends the feed of its user, and of no other', async () => {
   const system = await openSystem()
   const identify = ({ headers }: Request) => {
     api.dismiss(user, name => name === 'ann')

@@ -101,7 +101,7 @@ export async function searchNetwork(seed: number, dataDir: string): Promise<stri
   return faults
 }
 
-/** Gives one activity its own link. */
+/** Sets up the run of one activity, on a slow link of its own. */
 async function startRun(world: World, plan: Plan, port: number, random: () => number, fail: (text: string) => void) {
   const { delayMs, bytesPerSecond, hasCuts, transport } = plan
   // cuts fall on all scales, from within a request's head to within a large body
@@ -187,7 +187,7 @@ async function events(run: Run): Promise<void> {
       run.fail(`${name} has got ${lines.length} of ${LINES} lines, and missed was called ${missed} times`)
 }
 
-/** The board changes five times as fast as the link can carry it. */
+/** Follows a live answer, which changes five times as fast as the link can carry it. */
 async function answers(run: Run): Promise<void> {
   const page = run.pageOf('bob')
   const versions: number[] = []
@@ -293,7 +293,7 @@ async function dismissals(run: Run): Promise<void> {
   if (!isDeepStrictEqual(writers, ['gus'])) run.fail(`the writes of ${writers.join(' and ')} have run`)
 }
 
-/** This server's login refuses everybody. */
+/** Checks that nothing passes a server whose login refuses everybody. */
 async function strangers(run: Run): Promise<void> {
   const states: string[] = []
   run

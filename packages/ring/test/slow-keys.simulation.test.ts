@@ -28,7 +28,7 @@ const session = behavior(import.meta, {
 const KEYS = Array.from({ length: 30 }, (_, at) => `user-${at}`)
 const patient = { deadline: 3 * SLOW_MS }
 
-/** Each returns the promise of a stop, if it makes one. */
+/** The ways to make a key slow. Each returns the promise of the key's stop, if it stops the key. */
 const TROUBLES: Record<string, (key: Ref<typeof session>) => Promise<void> | void> = {
   'works off its mailbox before it stops'(key) {
     key.tell.work(SLOW_MS)

@@ -7,15 +7,15 @@ import type { Location } from '../program.ts'
 export interface Stage {
   /** A `batch` holds up to three jobs, and passes them on when it is full or its input ends. */
   readonly kind: 'map' | 'batch'
-  /** The first stage always passes `ctx.signal` to its loop. */
+  /** Whether the stage passes `ctx.signal` to its loop. The first stage always does. */
   readonly usesSignal: boolean
   readonly isShielded: boolean
-  /** How long it works on a job. */
+  /** How long the stage works on a job. */
   readonly ms: number
   readonly prefetch: number
-  /** That of the channel to the next stage. */
+  /** The capacity of the channel to the next stage. */
   readonly capacity: number
-  /** A thread of the service's node. */
+  /** The thread that runs the stage, on the service's node. */
   readonly thread?: number | undefined
 }
 export type Disturbance =
@@ -24,7 +24,7 @@ export type Disturbance =
 
 export interface Pipeline {
   readonly seed: number
-  /** With 0, the program is one process, and no cluster. */
+  /** The number of nodes. With 0, the program is one process, and no cluster. */
   readonly nodes: number
   /** With `produce`, the service itself is the last stage. With `goAll`, each stage is a member. */
   readonly form: 'produce' | 'goAll'
@@ -39,7 +39,7 @@ export interface Pipeline {
   readonly ticker?: 'uses its signal' | 'ignores its signal' | undefined
   /** Who calls the archive, an actor whose service does its writing. */
   readonly callers: ('jobs' | 'step' | 'hook that asks' | 'hook that tells' | 'hook that sends')[]
-  /** Each comes `afterMs` after the one before. */
+  /** Each disturbance comes `afterMs` after the one before. */
   readonly disturbances: (Disturbance & { readonly afterMs: number })[]
   /** Whether SIGTERM comes while jobs are left. */
   readonly endsEarly: boolean

@@ -5,7 +5,7 @@ import type { Pipeline } from './generate.ts'
 export const JOB_COUNT = 30
 
 export class Record {
-  /** That of the run in progress. */
+  /** The record of the run in progress. */
   static current: Record
 
   readonly pipeline: Pipeline
@@ -31,7 +31,7 @@ export class Record {
   }
 }
 
-/** It is not in service.ts, as an upgrade of that module would stop it. */
+/** Feeds the pipeline. This goroutine is not in service.ts, as an upgrade of that module would stop it. */
 export const feed = goroutine(import.meta, 'feed', async (ctx, out: Sender<number>) => {
   for (let job = 0; job < JOB_COUNT; job++) await out.send(job)
   await ctx.sleep(1e9)

@@ -170,7 +170,7 @@ export const wasCutOff = (value: unknown): boolean => cutOffs.has(value as objec
  * Yields the chunks of an upload, and throws a Refusal if it is cut off. A string in the stream is the Refusal's code.
  */
 async function* readChunks(parts: AsyncIterable<unknown>, onChunk: () => void): AsyncGenerator<Uint8Array> {
-  // `ran` is not 'yes', so a persistent actor takes the turn back
+  // The refusal's `ran` is not 'yes', so that a persistent actor rolls back the turn of a broken upload.
   const cutOff = (code: string, why: string): Refusal => {
     const refusal = new Refusal(code, undefined, { message: `the data was cut off: ${why}`, ran: 'unknown' })
     cutOffs.add(parts).add(refusal)

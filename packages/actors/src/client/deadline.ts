@@ -11,7 +11,7 @@ const GRACE_MS = 1_000
 const MAX_DEADLINE_MS = 2 ** 30
 /** How long the bytes of a reply may pause, once the default deadline has passed. */
 const IDLE_MS = 5_000
-/** A shorter body gets no time of its own. */
+/** A request body below this size gets no extra time for its transfer. */
 const MIN_TIMED_BYTES = 4_096
 
 export class Deadline {
@@ -37,7 +37,7 @@ export class Deadline {
     return this.#until - performance.now()
   }
 
-  /** Runs an attempt that sends the body. Up to `sendMs` of its time do not count. */
+  /** Runs an attempt that sends the request's body. Up to `sendMs` of its time do not count towards the deadline. */
   async whileSending<T>(attempt: () => Promise<T>): Promise<T> {
     if (this.sendMs === 0) return attempt()
     const startedAt = performance.now()

@@ -25,7 +25,10 @@ interface CallMessage {
 const CUT: CallMessage = { event: 'cut' }
 
 export class SocketCalls {
-  /** When a part of a long message has last come, by `performance.now()`. A reply may be in it, or behind it. */
+  /**
+   * When the socket last received a part of a long message, by `performance.now()`. A reply may be in or behind that
+   * message.
+   */
   partAt: number = -Infinity
   /** Returns false if the socket is closing. */
   readonly #send: (text: string) => boolean

@@ -48,14 +48,14 @@ test('large values of mixed sizes share one buffer, which a queue may claim', ()
   expect([new Set(buffers).size, buffers[0]!.detached]).toEqual([1, false])
 })
 
-test('of many waiting values, only two have more room than a queue counts, and none shares its buffer', () => {
+test('at most two of many waiting values get an oversized buffer, and no two share one', () => {
   const waiting = Array.from({ length: 6 }, () => allocate(1.25 * MIB))
   expect(waiting.filter(({ buffer }) => buffer.byteLength > 1.25 * MIB)).toHaveLength(2)
   expect(new Set(waiting.map(({ buffer }) => buffer)).size).toBe(6)
   waiting.forEach(free)
 })
 
-test('of the large spares that fit no later value, at most 32 MiB wait for the garbage collector', () => {
+test('at most 32 MiB of large spare buffers that fit no later value are left to the garbage collector', () => {
   const source = new Uint8Array(16 * MIB)
   const copies = [10, 10, 11, 12, 13, 14, 15, 16].map(mib => {
     const { buffer } = sliceBytes(source, 0, mib * MIB)

@@ -18,11 +18,11 @@ const MAX_UNUSED_SHARE = 1 / 8
 const MAX_SPARES = 8
 /** A larger buffer is detached, which frees it at once. Waiting for the garbage collector would double the peak memory. */
 const MAX_SPARE_BYTES = 32 * 2 ** 20
-/** Larger spares that are dropped wait for the garbage collector up to MAX_SPARE_BYTES in all. Further ones are detached. */
+/** Dropped spare buffers above this size are left to the garbage collector, up to MAX_SPARE_BYTES in all, and then detached. */
 const LARGE_BYTES = 4 * 2 ** 20
 /** A value of this size or more goes into a slab: a buffer that is reused for all values that fit, however loosely. */
 const MIN_SLAB_VALUE_BYTES = 2 ** 20
-/** Queues count only the content of a slab, so a thread has few. */
+/** A thread has few slabs, because the limits of queues count only the used part of each. */
 const MAX_SLABS = 2
 
 /** The creator's view of each temporary buffer. The view tells one use of the buffer from the next. */
@@ -31,7 +31,7 @@ const temporaries = new WeakMap<ArrayBufferLike, Uint8Array>()
 let spares = new WeakRef<ArrayBuffer[]>([])
 /** The buffers of values above LARGE_BYTES. The size alone does not tell, as the encoder reserves much room for text. */
 const largeBuffers = new WeakSet<ArrayBuffer>()
-/** The size of those that were dropped since the garbage collector has taken the spares. */
+/** The total size of the large buffers that were dropped since the garbage collector last took the spares. */
 let droppedBytes = 0
 /** This thread's slabs, which are weak like the spares. */
 let slabs: WeakRef<ArrayBuffer>[] = []
@@ -60,7 +60,7 @@ function takeBuffer(minSize: number, maxSize: number): ArrayBuffer {
   const list = spares.deref() ?? []
   const at = list.findLastIndex(({ byteLength }) => byteLength >= minSize && byteLength <= maxSize)
   if (at >= 0) return list.splice(at, 1)[0]!
-  // With values of mixed sizes, spares that fit none would pile up beside the new buffers.
+  // Drop the spare buffers: with values of mixed sizes, those that fit none would pile up beside the new ones.
   if (minSize > LARGE_BYTES) list.splice(0).forEach(drop)
   const { buffer } = Buffer.allocUnsafeSlow(minSize)
   if (minSize > LARGE_BYTES) largeBuffers.add(buffer)

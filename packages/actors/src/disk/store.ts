@@ -195,7 +195,7 @@ export class Store {
     this.#forget(replica)
     this.trust(replica)
   }
-  /** Frees the space of what was forgotten. It begins with the next write, and goes on in the background. */
+  /** Frees the disk space of forgotten logs. The compaction begins with the next write, and continues in the background. */
   compact(): void {
     this.#cleaner.compactAll()
   }

@@ -11,7 +11,7 @@ export interface HostingThread extends CalledThread {
     /** Encodes `args` once for all the messages that `send` sends with them. */
     broadcast(args: readonly unknown[], send: () => void): void
   }
-  /** Set when the thread first uses the store. */
+  /** The thread's client of the store, which is created on first use. */
   storeClient: CalledThread['storeClient']
   /** Calls `send` within the trace that a request's headers name. */
   inTrace<T>(header: HeaderOf, send: () => T): T

@@ -27,10 +27,13 @@ test.each([
   [10057, 'message delete not permitted', false, false],
   [10071, 'wrong last sequence: 7', false, true],
   [10164, 'wrong last sequence', false, false],
-])('error %i, %s: the message is gone (%s), or stored already (%s)', (code, description, ...expected) => {
-  const error = new JetStreamApiError({ code: 400, err_code: code, description })
-  expect([isGone(error), isStoredAlready(error)]).toEqual(expected)
-})
+])(
+  'JetStream error %i, %s: means that the message is gone (%s), or is stored already (%s)',
+  (code, description, ...expected) => {
+    const error = new JetStreamApiError({ code: 400, err_code: code, description })
+    expect([isGone(error), isStoredAlready(error)]).toEqual(expected)
+  },
+)
 
 test('ten minutes of refusals cost few requests and two lines; a later one is logged again', () => {
   const lines: string[] = []

@@ -78,7 +78,7 @@ export function isGone(error: unknown): boolean {
   return code === 10037 || code === 10043 || code === 10059
 }
 
-/** True if a subject has a message already. 10164 has the same text, but its other message may never be stored. */
+/** True if JetStream says that the subject has a message already. Error 10164 says so too, of one that may never be stored. */
 export const isStoredAlready = (error: unknown): boolean => (error as ApiError).code === 10071
 
 function missingPermission({ operation, subject }: PermissionError): string {

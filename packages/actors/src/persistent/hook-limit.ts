@@ -10,7 +10,7 @@ const pauses = new WeakMap<Turn, { readonly leftMs: number; waits: number }>()
 
 export async function pauseHookLimit(cell: Cell, wait: Promise<unknown>): Promise<void> {
   const ended = Promise.allSettled([wait])
-  // The limit is set only when the hook has returned its promise.
+  // Yield first, because the turn limit is set only when the hook has returned its promise.
   await Promise.resolve()
   const { core, turn } = cell
   if (turn?.after === undefined || (turn.slot < 0 && !pauses.has(turn))) return
@@ -21,6 +21,6 @@ export async function pauseHookLimit(cell: Cell, wait: Promise<unknown>): Promis
   await ended
   if (--pause.waits > 0) return
   pauses.delete(turn)
-  // In a close, its deadline bounds the hooks.
+  // The turn limit is not set again in a close, whose own deadline bounds the hooks.
   if (!turn.ended && !core.phase.isStopping) core.timers.set(turn, core.platform.now() + pause.leftMs)
 }

@@ -20,7 +20,7 @@ import { ResultWaiters } from './waiting/results.ts'
 const LINGER_MS = 1_000
 const LINGER_MS_PER_ENTRY = 5
 const MAX_LINGER_MS = 60_000
-/** How long a run stays whose limiter has announced a permit. */
+/** How long a run stays in memory after its limiter has announced a permit. */
 const PRELOADED_MS = 4_000
 /** How long steps may go on when their actor is stopped, as by `ref.stop()`. Calls to the key wait meanwhile. */
 const STOP_GRACE_MS = 3_000
@@ -33,7 +33,7 @@ export class Resident extends RunStore implements RunListener {
   #waiters: ResultWaiters | undefined
   #allowPassivation: (() => void) | undefined
   #cancelLinger: (() => void) | undefined
-  /** Until when a permit is expected. */
+  /** Until when this run stays in memory for an announced permit. */
   #expectedUntil = 0
   #firstCommit: PromiseWithResolvers<void> | undefined
 

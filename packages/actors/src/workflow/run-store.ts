@@ -166,7 +166,7 @@ export class RunStore {
   reportStart({ limiter, ticket }: Permit, at: number): void {
     const request = { kind: 'started', ticket, at, ignoresRepeats: true, ...this.clocked } as const
     this.#tellLimiter(limiter, request)
-    // the start is a fact, whether or not it gets stored
+    // The limiter must count the start even if the stored tell above is never committed.
     this.#askLimiter(limiter, request)
   }
 

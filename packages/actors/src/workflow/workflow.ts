@@ -203,7 +203,7 @@ async function start(ctx: Ctx, input: unknown): Promise<boolean> {
   const { keyData } = resident
   const trace = threadOf(keyData).traceHeaders()
   if (ctx.state.status === 'new' && keyData.thread.gate.isHurried) await paceStart(keyData, remainingTime(ctx))
-  // it throws if the key was lost meanwhile
+  // `transact` throws if this node has lost the key during the wait above.
   const isNew = keyData.transact(() => runs.start(resident, input, trace))
   if (isNew && ctx.state.notices === 0) await resident.firstCommit()
   return isNew

@@ -130,7 +130,7 @@ describe('an end in a value that was to be sent is let go', () => {
         const [sender, there] = [cores.give(channel, 0), cores.give(channel, 2)]
         await cores.sim.sleep(20)
         overwrite(cores, 1)
-        // it does not hear that the home has gone on
+        // thread 0 does not hear that the home has moved on
         const releases = [cores.hold(1, 0), cores.hold(0, 1)]
         await cores.call(there)
         await leavesNothing(cores, [channel, sender], 0, async value => {

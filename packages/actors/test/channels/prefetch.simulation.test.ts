@@ -171,7 +171,7 @@ const iterate = <T>(from: Receiver<T>, prefetch: number): AsyncIterator<T> =>
   from.values({ prefetch })[Symbol.asyncIterator]()
 
 describe('values({ prefetch }) between threads', () => {
-  test('sends no frames for values in a ring', () =>
+  test('a prefetching loop sends no frames for values in a ring', () =>
     onCores(
       async cores => {
         const jobs = fill(cores.channel<number>(0, { capacity: 800 }), 800)

@@ -2,7 +2,7 @@
 import type { Channel } from '@troupe/actors'
 import { chanOf, type Cores, type CoresOptions, onCores } from './cores.ts'
 
-/** Too large for a ring. */
+/** A value that is too large for a ring. */
 export const LARGE = 'x'.repeat(300_000)
 export const upTo = (end: number): number[] => Array.from({ length: end }, (_, n) => n)
 export const onRings = (run: (cores: Cores) => Promise<void>, options: CoresOptions = {}): Promise<void> =>
@@ -14,7 +14,7 @@ export function everywhere<T>(cores: Cores, capacity: number): Channel<T>[] {
   const home = cores.channel<T>(0, { capacity })
   return [home, cores.give(home, 1), cores.give(home, 2)]
 }
-/** Cuts a thread off, as if it were computing. Returns the function that ends this. */
+/** Cuts a thread off, as if it were computing. Returns a function that releases the thread. */
 export function block(cores: Cores, thread: number): () => void {
   const releases = [0, 1, 2].filter(other => other !== thread).map(other => cores.hold(other, thread))
   return () => releases.forEach(release => release())

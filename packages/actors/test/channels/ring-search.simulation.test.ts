@@ -12,7 +12,7 @@ const FIRST_SEED = Number(process.env['FIRST_SEED'] ?? 1)
 type Value = { readonly from: number; readonly n: number; readonly pad?: string }
 
 test.each(upTo(SEEDS).map(n => FIRST_SEED + n))(
-  'each value arrives once and in order, within the capacity: seed %i',
+  'each value on a ring arrives once and in order, within the capacity: seed %i',
   seed =>
     onRings(
       async cores => {

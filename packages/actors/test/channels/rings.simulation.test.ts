@@ -159,7 +159,7 @@ test('the home leaves a receiver for the only sender when a second receiver join
     expect((await Promise.all(pool)).flat()).toHaveLength(3_500)
   }))
 
-describe('tries', () => {
+describe('trySend and tryReceive on a ring', () => {
   test('trySend succeeds once more for each receiver that waits in a select', () =>
     onRings(async cores => {
       const [sender, ...receivers] = everywhere<number>(cores, 1)
@@ -169,7 +169,7 @@ describe('tries', () => {
       expect(await Promise.all(waits)).toEqual([0, 1, 2])
     }))
 
-  test('NotSendable names the value of the channel', () =>
+  test('a value that cannot be sent fails with a NotSendable that has its path', () =>
     onRings(async cores => {
       const [, sender] = everywhere<unknown>(cores, 1)
       await expect(sender!.send({ run() {} })).rejects.toThrow(/^channel: value.run/)

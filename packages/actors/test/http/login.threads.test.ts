@@ -94,7 +94,7 @@ describe.each(Object.entries(frameworks))('%s', (_, mount) => {
     expect(await request({ path: '/talk/count' })).toMatchObject({ data: 1 })
   })
 
-  test('the client follows and calls with a token, and is refused without one', async () => {
+  test('the client can subscribe and call through login middleware with a token, and is refused without one', async () => {
     const { api } = await createApi()
     const url = await listen(await mount(api, async header => header('authorization') === 'staff'), api)
     const page = client<Api>(url, { calls: 'websocket', headers: () => ({ authorization: 'staff' }) })
@@ -157,14 +157,17 @@ test('a cookie that middleware renews comes with the handshake', async () => {
   expect(response.headers['set-cookie']).toEqual(['id=2'])
 })
 
-test.each([200, 404, 500])('a server that answers upgrades with %i is told once to pass them on', async status => {
-  const { api, logged } = await createApi()
-  const server = createServer((_request, response) => response.writeHead(status).end())
-  const url = await listen(server, api)
-  await refusalOf(dial(url))
-  await refusalOf(dial(url))
-  expect(logged).toEqual([expect.stringMatching(`GET /api/all.feeds with ${status}.*api.node`)])
-})
+test.each([200, 404, 500])(
+  'a server that answers upgrades with %i causes one log line that says to pass them to the gateway',
+  async status => {
+    const { api, logged } = await createApi()
+    const server = createServer((_request, response) => response.writeHead(status).end())
+    const url = await listen(server, api)
+    await refusalOf(dial(url))
+    await refusalOf(dial(url))
+    expect(logged).toEqual([expect.stringMatching(`GET /api/all.feeds with ${status}.*api.node`)])
+  },
+)
 
 test('a login that turns a WebSocket away logs nothing', async () => {
   const { api, logged } = await createApi()

@@ -54,7 +54,7 @@ test.each([
   expect(await outputOf(cores, '', `console.log((${results}).every(Boolean))`)).toBe(`true\n${cores}`)
 })
 
-test('an explicit number of threads stays exact', async () => {
+test('a system with the option threads starts no spare thread', async () => {
   const body = 'console.log(...await system.goAll(times(2, () => meet(gate, 3, 200))))'
   expect(await outputOf(2, 'threads: 1', body)).toBe('false false\n1')
 })
@@ -93,7 +93,7 @@ test('a close ends the goroutines whose start is deferred', async () => {
   expect(await outputOf(2, '', body)).toBe('ended ended\n1')
 })
 
-test('actors, pools, shards and the replacement of a lost thread do not start it', async () => {
+test('actors, pools, shards and the replacement of a lost thread do not start the spare thread', async () => {
   const body = `const { sharded } = await import('@troupe/ring')
     const first = await system.spawn(counter)
     await Promise.all(times(4, () => system.spawn(counter)))

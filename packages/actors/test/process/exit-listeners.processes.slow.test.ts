@@ -82,7 +82,7 @@ test.each([
   expect(readFileSync(join(folder, 'saved'), 'utf8')).toBe('kept')
 })
 
-test('a thread that was too busy to go first does not call its listeners later', async () => {
+test('a worker that is too busy to call its exit listeners before the main thread does not call them later', async () => {
   const main = `TROUPE
     const gate = new Int32Array(new SharedArrayBuffer(4))
     export const block = offload(import.meta, 'block', gate => {
@@ -161,7 +161,7 @@ describe.each([
   })
 })
 
-test("a thread that is kept for its listeners frees its actors' states", async () => {
+test("a thread that is kept for its exit listeners frees its actors' states", async () => {
   const main = `TROUPE
     import { getHeapStatistics } from 'node:v8'
     const listen = () => void process.on('exit', () => console.log(getHeapStatistics().used_heap_size < 60e6))

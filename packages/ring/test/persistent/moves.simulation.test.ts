@@ -29,7 +29,7 @@ test.each([
   })
 })
 
-test.each(['moves', 'stops'])('a key that %s during a long outage waits without a fault', how =>
+test.each(['moves', 'stops'])('a persistent key that %s during a long outage of the store waits without a fault', how =>
   run(script({ thread: ctx => environmentOf(ctx).thread }), async ({ sim, a, faults }) => {
     await a.ask.add(1)
     const elsewhere = thread((await a.ask.thread()) === 1 ? 2 : 1)
@@ -48,7 +48,7 @@ test.each(['moves', 'stops'])('a key that %s during a long outage waits without 
 test.each([
   [10_000, []],
   [20_000, [expect.stringContaining('started')]],
-])('a started hook that takes %i ms twice is limited, but not for its read between', (ms, expected) => {
+])('the turn limit counts two waits of %i ms in a started hook, but not its wait for the store', (ms, expected) => {
   let world: World
   const started = async (ctx: Ctx): Promise<void> => {
     await world.sim.sleep(ms)

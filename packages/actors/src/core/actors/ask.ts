@@ -52,7 +52,7 @@ export interface Asker {
   deadlineAdvice?(): string
   /** Identifies the ask for a deferred reply: the asking thread, and the ask's number on that thread. */
   handle(): { thread: number; number: number }
-  /** Like `handle`, without any effect. The number is negative if the ask has none. */
+  /** Returns the ask's thread and number, as `handle` does, but changes nothing. The number is negative if it has none. */
   peekHandle?(): { thread: number; number: number }
 }
 

@@ -70,7 +70,7 @@ export interface AskLimits {
   idempotencyKey?: string | undefined
   /** From a workflow's step: is shown each call under the key. It throws, or returns false to send it without the key. */
   '~admitsKey'?: (key: string, actor: string, method: string, isIdempotent: boolean) => boolean
-  /** From a gateway: is shown each ask before it leaves. */
+  /** A gateway's callback, which gets each ask of this ref before it is sent. */
   '~onAsk'?: ((ask: Ask) => void) | undefined
   /** From a workflow's step. */
   '~calls'?: CallFollower

@@ -55,7 +55,7 @@ export class Home {
   loans: Loan[] | undefined = undefined
   /** Set while there are peers, if the channel has a buffer that makes senders wait. */
   room: Room | undefined = undefined
-  /** Set beside `room` if the buffer can be in a ring. */
+  /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
@@ -67,7 +67,7 @@ export class Home {
   awaitedFlags = 0
   /** While this is positive, receivers get neither values nor the end, since an earlier value is on its way back. */
   pauses = 0
-  /** True while senders wait too, because earlier ones are on their way back from a ring. */
+  /** True while new senders must wait, because earlier ones are on their way back from a ring. */
   areSendersPaused = false
   /** How many values at the front of the buffer have returned since the latest pause began. */
   #returned = 0
@@ -375,11 +375,11 @@ export class Home {
 
   // ── closing ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Closes the channel for sends. Buffered values, and values in transit to reserved slots, can still be received. */
   /** Closes the channel, after the senders that have waited in its ring have got the free slots. */
   closeAfterSenders(): void {
     if (this.ringControl?.deferClose() !== true) this.close()
   }
+  /** Closes the channel for sends. Buffered values, and values in transit to reserved slots, can still be received. */
   close(): void {
     this.state = 'closing'
     this.peers?.closed()

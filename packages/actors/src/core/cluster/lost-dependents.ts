@@ -13,7 +13,7 @@ import { managesOwnWork } from '../turns/work/under-way.ts'
 import type { Left } from './left-behind.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** By thread: the children that it has had since its leave began. */
+/** For each thread: the child actors that it has hosted since its node began to leave. */
 const childrenOfThread = new WeakMap<ClusterThread, Set<Cell>>()
 
 /** True if no store or replica has the actor's state. */
@@ -26,7 +26,7 @@ export function noteChildren(core: ClusterThread, cells: readonly Cell[]): void 
   for (const cell of cells) if (cell.parent !== undefined && keepsStateInMemory(cell)) children.add(cell)
 }
 
-/** Waits up to `ms` for the parents to answer. */
+/** Lists this thread's actors whose parent was lost with another node. Waits up to `ms` for the parents to answer. */
 export async function lostDependents(core: ClusterThread, ms: number): Promise<Left[]> {
   const { peers, routes, calls, threadIds, nodes } = core
   if (!nodes.someGone) return []

@@ -112,14 +112,14 @@ test.for<[string, EndEvent[], string]>([
     'eeeee',
   ],
   ['an error after a task was asked', [ASK_TASK, end('error'), { type: 'tasks answer', haveMadeWay: false }], 'aaaaa'],
-])('hasEndedByItself after %s', ([, events, expected]) =>
+])('whether a goroutine of each role has ended by itself after %s', ([, events, expected]) =>
   expect(ROLES.map(role => (hasEndedByItself(after(role, ...events)) ? 'e' : 'a')).join('')).toBe(expected),
 )
 
 test.for([
   [false, ['own', 'own', 'all', 'own', 'all']],
   [true, ['all', 'all', 'all', 'own', 'all']],
-] as const)('a request with reachesAll %s reaches %j', ([reachesAll, expected]) =>
+] as const)('a request to end with reachesAll %s aborts these signals, by role: %j', ([reachesAll, expected]) =>
   expect(ROLES.map(role => after(role, { type: 'request', reachesAll }).request)).toEqual(expected),
 )
 test('a job that throws on request asks its descendants, and waits for them for a limited time', () => {

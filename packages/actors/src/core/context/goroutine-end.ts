@@ -16,7 +16,7 @@ export interface EndState {
   readonly isStopped: boolean
   /** True if Troupe stops the goroutine, because its thread or its code is replaced. */
   readonly isCut: boolean
-  /** `in doubt`: tasks that it has started were asked to end, and have yet to say whether they have made way. */
+  /** `in doubt`: the goroutine's tasks were asked to end, and have yet to say whether they left work unfinished. */
   readonly work: 'open' | 'in doubt' | 'unfinished' | 'complete'
 }
 
@@ -32,7 +32,7 @@ export type EndEvent =
   | { readonly type: 'begin' | 'cut' | 'ask task' }
   | { readonly type: 'request'; readonly reachesAll: boolean }
   | { readonly type: 'stop'; readonly hasChildren: boolean }
-  /** A goroutine below this one has made way, or the actor has told this one to return. */
+  /** A descendant has ended early on request, or the actor has told this goroutine to return. */
   | { readonly type: 'dismiss' }
   /** The function of a supervised goroutine has ended. Its turn may go on. */
   | { readonly type: 'exit'; readonly exit: Exit }
@@ -86,7 +86,7 @@ const unfinished = (state: EndState): EndState => (state.work === 'complete' ? s
 function onRequest(state: EndState, reachesAll: boolean): EndStep {
   const { role, request, isStopped } = state
   if (isStopped) return [state]
-  // A job's return completes it, so the parts of its work must not end early unless it throws.
+  // A job's return completes it, so the request reaches the job's descendants only if the job throws.
   const spreads = role === 'service' || role === 'named' || (role !== 'job' && reachesAll)
   if (request === 'all' || !spreads) return [request === 'none' ? { ...state, request: 'own' } : state, 'abort signal']
   return [{ ...state, request: 'all' }, 'abort signal', 'ask descendants']
@@ -110,7 +110,7 @@ function onExit(state: EndState, exit: Exit): EndStep {
 
 function onEnd(before: EndState, exit: Exit, hasRunningTask: boolean): EndStep {
   const [dismissed, ...effects]: EndStep = makesWay(before, exit) ? stepEnd(before, { type: 'dismiss' }) : [before]
-  // Only an undisturbed return can wait for the answers of its tasks, and only of those that have ended.
+  // The verdict on a goroutine's work can wait for its tasks only if it has returned uncut, and they have all ended.
   const cannotWait = before.work === 'in doubt' && (exit.how !== 'return' || before.isCut || hasRunningTask)
   const state = cannotWait ? unfinished(dismissed) : dismissed
   const isUnaware = state.isCut && state.work !== 'unfinished' && !exit.hasNoticedStop

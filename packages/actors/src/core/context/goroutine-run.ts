@@ -127,9 +127,9 @@ export class GoroutineRunner {
   awaitsDescendants = false
   needsOvertime = false
   hasLostMember = false
-  /** Set for a goroutine of `produce`. It takes a request to end only from this stream. */
+  /** Set for a goroutine of `produce`. Such a goroutine takes a request to end only from this stream. */
   output: Stream | undefined = undefined
-  /** The channels of the producers that it has started, until they end undisturbed. */
+  /** The channels of the producers that this goroutine has started. Each stays listed unless its producer ends undisturbed. */
   produced: Set<Chan> | undefined = undefined
   /** Those of its body's turn, which forgets them when it ends. */
   shields: Shields | undefined = undefined
@@ -141,17 +141,17 @@ export class GoroutineRunner {
   readonly #shieldsAbove: Shields | undefined
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
-  /** Those that were asked to end, with whether each has made way. */
+  /** The started goroutines that were asked to end, each with whether it has left work unfinished. */
   #askedTasks: Map<Task, Promise<boolean>> | undefined = undefined
   #outcome: GoroutineOutcome | undefined = undefined
   #state = INITIAL_END_STATE
-  /** The cause of a cut. */
+  /** The error with which Troupe has stopped the goroutine, if it has cut it. */
   #cut: TroupeError | undefined = undefined
   /** True if a handler has started the goroutine. What a hook starts, it may start again on the same channels. */
   readonly #servesMessage: boolean
   /** The reason of a request to end. It aborts only the body's own signal: its runs and its waits for locks go on. */
   #endRequest: TroupeError | undefined = undefined
-  /** Makes the guesses for a goroutine that is not explicit. */
+  /** Guesses why a goroutine without a kind or a shield has ended (core/turns/legacy). */
   #implicitEnd: ImplicitEnd | undefined = undefined
   #bodyAbort: (Pick<AbortController, 'signal'> & { abort(reason: Error): void }) | undefined = undefined
   #cancelRequestLimit: (() => void) | undefined = undefined

@@ -19,7 +19,7 @@ class Placed {
   /** The latest starts, oldest first. */
   readonly starting = new Set<{ readonly at: number }>()
 
-  /** The goroutines that a new one of this definition would compete with, even if they do no work now. */
+  /** Counts the goroutines that a new one of this definition would compete with, even if they do no work now. */
   rivalsOf(protocol: number, now: number): number {
     const { starting, countByProtocol } = this
     for (const start of starting) {

@@ -54,7 +54,7 @@ test.each<[string, (ms: number) => Activity, number, number, boolean]>([
   ['is busy, but exchanges a frame with the main thread for each small job', () => 'busy', 5, 28, false],
   ['keeps loading modules', () => 'loading', 0.5, 1_000, false],
 ])(
-  'a second worker is placed once it is clear that the thread of the first %s',
+  'a second goroutine is placed once it is clear that the thread of the first %s',
   (_, activityAt, slicesPerMs, ms, starts) => {
     const { control, start } = setUp(activityAt, slicesPerMs)
     expect({ ms: start(WORKER), starts: !control.isDormant }).toEqual({ ms, starts })

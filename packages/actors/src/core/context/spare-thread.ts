@@ -25,7 +25,7 @@ const MAX_SLICES_PER_MS = 4
  */
 const IDLE_SAMPLES = 3
 const IDLE_SAMPLES_FOR_TWINS = 25
-/** The limit for threads that stay neither busy nor idle, such as one that keeps importing modules. */
+/** The most samples that a deferred goroutine waits for threads that are neither busy nor idle, as when one keeps importing. */
 const MAX_SAMPLES = 1_000
 /** Each idle sample forbids deferrals for this long, once the allowance of such samples is used up. */
 const PAUSE_PER_IDLE_SAMPLE_MS = 100
@@ -79,7 +79,7 @@ export class SpareThread {
   #samples = 0
   /** The time of the first busy sample, and the slices that the threads had started by then. */
   #firstBusy: { readonly at: number; readonly slices: number } | undefined = undefined
-  /** How many deferred goroutines start when a thread has none left. It doubles, so that short ones are not held up. */
+  /** How many deferred goroutines start when a thread has none left. The number doubles, so that short ones are not held up. */
   #batch = 1
   /** The time until which the idle samples so far would forbid deferrals, without the allowance. */
   #pausedUntil = 0
@@ -114,7 +114,7 @@ export class SpareThread {
   placeAll(): void {
     for (const start of this.#deferred.splice(0)) start.place()
   }
-  /** Call this when the last goroutine of a thread has ended. */
+  /** Starts deferred goroutines, because the last goroutine of a thread has ended. */
   onThreadEmpty(): void {
     this.#deferred = this.#deferred.filter(({ isPlaced }) => !isPlaced)
     if (this.#deferred.length === 0) return

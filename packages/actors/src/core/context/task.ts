@@ -41,7 +41,7 @@ import { awaited } from '../keep-alive.ts'
 export class Task {
   readonly #mailbox: Channel['sender']
   readonly #core: ContextThread
-  /** Reading its address ends the deferral of a start (spare-thread.ts). */
+  /** The goroutine's start. If that is deferred, reading its address places it at once (spare-thread.ts). */
   #start: Pick<Started, 'address'>
   readonly #by: Cell | undefined
   readonly #ended: Promise<unknown>

@@ -218,7 +218,7 @@ export class CloseStages {
     const due = (): Cell[] =>
       [...this.#shielded, ...(this.endsJobs ? [] : this.#jobs)].filter(cell => !this.recalls.isOnCall(cell))
     if (!this.endsJobs) void this.recalls.begin()
-    // A job whose children are stopped here ends with them, before the later report.
+    // Report the jobs that have children now, because this stage stops the children, and such a job ends with them.
     this.cutJobs(cell => childrenOf(cell).length > 0)
     for (let cells = due(); cells.length > 0 && platform.now() < until; cells = due()) {
       for (const cell of cells) {

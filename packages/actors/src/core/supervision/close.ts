@@ -190,7 +190,7 @@ export class Close {
     const until = this.#core.platform.now() + this.#times.callsMs
     return [...(await this.#askAnswering<boolean>({ stage: 'calls', until })).values()].includes(true)
   }
-  /** Runs a short stage, for which a thread that does not answer is not worth the time of later ones. */
+  /** Runs a short stage on the threads that answer. Waiting for a silent one would take time from later stages. */
   #askAnswering<Answer>(request: CloseRequest): Promise<Map<number, Answer>> {
     const threads = this.#responsive.filter(thread => !this.#areSilent([thread], this.#times.silenceMs))
     return this.#ask(threads, request, (_, waiting) => this.#areSilent(waiting, this.#times.silenceMs))

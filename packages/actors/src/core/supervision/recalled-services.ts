@@ -52,7 +52,7 @@ export class RecalledServices {
     this.#actors = undefined
   }
 
-  /** The service may be on any thread, so the channel's status carries the note. */
+  /** Notes that a handler or hook has sent on a channel. The channel's status carries that to the service's thread. */
   noteSend(sender: Cell, chan: Chan): void {
     if (!this.isActive || sender.extra?.run !== undefined || isWanted(chan)) return
     const isForOthers = (turn: Turn): boolean => {
@@ -97,7 +97,7 @@ export class RecalledServices {
       const empty = new Set<object | undefined>(idle.filter(({ sends }) => sends === false).map(({ chan }) => chan))
       const isRead = ({ extra }: Cell): boolean =>
         extra!.run!.supervised?.wantedInputs.every(chan => empty.has(chan)) ?? true
-      // A run that began right after the answer would get no time for its job.
+      // Stop recalling: a service that started right after this stage's answer would get no time for its job.
       if (cells.length === 0) this.#checking.clear()
       if (cells.every(isRead) || platform.now() >= until) return cells.length > 0
       earlier = waits

@@ -36,9 +36,12 @@ export interface StageTimes {
   readonly promisesMs: number
   /** What goroutines get for their jobs, and again for shields. Even after the deadline, an idle one has time to return. */
   readonly jobsMs: number
-  /** What recalled services get for reading the values that steps, jobs and hooks have sent them. */
+  /** The time that recalled services get for reading the values that steps, jobs and hooks have sent them. */
   readonly callsMs: number
-  /** What they then get for their last jobs, if that is more than `jobsMs`. The hooks have ended by then. */
+  /**
+   * The time that recalled services then get for their last jobs, if that is more than `jobsMs`. The hooks have ended
+   * by then.
+   */
   readonly lastJobsMs: number
   /** What the steps of workflows get, and how much longer their threads get for storing the runs. */
   readonly stepsMs: number

@@ -165,7 +165,7 @@ export class Inbound {
     const value = this.#readChannelFrame(bytes, words, base, end, from)
     if (!channels.receiveHere(this.#channelFrame, value)) channels.receive(this.#channelFrame, value)
   }
-  /** Reads the header into `#channelFrame`, and returns the value. */
+  /** Reads a channel frame's header into `#channelFrame`, and returns the value that the frame carries. */
   #readChannelFrame(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): unknown {
     const head = words[base + 1]!
     const message = this.#channelFrame

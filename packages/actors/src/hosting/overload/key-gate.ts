@@ -128,7 +128,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   hold(ctx: Sends, key: string): void {
     this.#park(ctx, key)
   }
-  /** Returns undefined if the message is refused. */
+  /** Parks the turn's message for a key. Returns undefined if the message is refused. */
   #park(ctx: Sends, key: string): ParkedMessage | undefined {
     const { memory } = this.#queue
     const turn = (ctx as unknown as Context).turn!

@@ -13,7 +13,7 @@ import type { CanStopView, MoveView, ReplicasView, ReplicatedKeysView, Views } f
 
 /** How long a node may take to ask all others about their replicas. A client gives a view 15 s. */
 const SURVEY_TIMEOUT_MS = 9_000
-/** A change may first wait for another one (system/cluster/maintenance.ts). */
+/** How long a change of machines may take. It may first wait for another one (system/cluster/maintenance.ts). */
 const CHANGE_TIMEOUT_MS = 120_000
 
 type Taken<V> = Promise<Omit<V, 'at'>>

@@ -80,7 +80,7 @@ test('a mailbox is a problem when it is nearly full, or holds more than ten seco
   ])
 })
 
-test('a group is an error only if a node reports that it has no majority, so a key that wakes is none', () => {
+test('a replicated group is an error only if a node reports its lost majority, and not while its key wakes', () => {
   const safety = { groups: 1, underReplicated: 0, withoutMajority: 0, examples: [], missingNodes: [], uncountedOn: [] }
   for (const waking of [
     group(null, 'follower', 'silent', 'silent'),

@@ -21,7 +21,7 @@ export interface ReplicaSymptoms {
   readonly silentNodes: readonly string[]
 }
 
-/** Chooses among the counts of the nodes. One that has just started has not counted yet. */
+/** Chooses one of the nodes' counts of replicated groups. A node that has just started has not counted yet. */
 export function safetyIn(reports: readonly ReplicaHealth[]): ReplicaSafety | null {
   const [best] = reports.toSorted((a, b) => Number(b.caughtUp) - Number(a.caughtUp) || b.groups - a.groups)
   if (best === undefined) return null
@@ -62,7 +62,7 @@ function ofGroup({ group, durable, replicas }: GroupRow, { stalled, safety }: Re
     const advice = `Check that ${voters.map(({ node }) => node).join(', ')} reach each other, and look in the log for failing disks.`
     return error('sick-group', `${name} has no leader`, subject, advice)
   }
-  // Only nodes with a disk count the groups. A group without one never sleeps.
+  // Only nodes with a disk count the groups. A group without a disk never sleeps.
   if (safety === null && !durable && silent.length > 0) {
     const advice = `If ${where} will come back, wait. Otherwise decommission it, or replace that replica.`
     return warning('sick-group', `${name} has no answer from its replica on ${where}`, subject, advice)
@@ -73,7 +73,7 @@ function ofGroup({ group, durable, replicas }: GroupRow, { stalled, safety }: Re
   return warning('sick-group', `${name} is ${lagging.lag} entries behind on ${lagging.node}`, subject, advice)
 }
 
-/** Reports the count of all groups, sleeping ones too. It leaves out a lost majority that the `known` problems name. */
+/** Yields the problems in the count of all groups, sleeping ones too, except a lost majority that `known` already names. */
 function* ofCount(safety: ReplicaSafety, known: readonly Problem[], symptoms: ReplicaSymptoms): Iterable<Problem> {
   const { groups, underReplicated, withoutMajority, examples, uncountedOn, unimported = [] } = safety
   // A node that is up was only slow to answer the last count, and must not be decommissioned for that.

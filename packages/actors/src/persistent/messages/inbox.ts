@@ -59,7 +59,7 @@ export class Inbox {
    * seldom overtakes it, and neither kind starves the other.
    */
   overtakes = Infinity
-  /** True if the mailbox goes on regardless of `overtakes`. */
+  /** True if messages of the mailbox may start ahead of the stored ones, regardless of `overtakes`. */
   isOvertaken = false
   /** True while the next stored message is a suspect that waits for its slot. The mailbox goes on meanwhile. */
   isHeld = false

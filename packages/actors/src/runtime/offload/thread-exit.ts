@@ -73,7 +73,7 @@ export class ThreadExit {
 
   #onProcessExit(): void {
     const words = this.#words
-    // The first thread has stopped waiting, and these listeners could now overwrite what its own have saved.
+    // If the main thread has stopped waiting, skip the listeners: they could overwrite what its own have saved.
     if (Atomics.compareExchange(words, 0, EXITING, CALLING) !== EXITING)
       return void Atomics.wait(words, 0, NO_LISTENERS)
     printDirectly()

@@ -29,7 +29,7 @@ export class ThreadHandles {
     handle.once(endEvent, () => this.#open.delete(handle))
   }
 
-  /** The event loop must not turn again afterwards, or libraries would reconnect and replace their workers. */
+  /** Closes all handles. The event loop must not turn afterwards, or libraries would reconnect and replace their workers. */
   async close(): Promise<void> {
     const { Server, Socket } = process.getBuiltinModule('node:net')
     const { Socket: UdpSocket } = process.getBuiltinModule('node:dgram')
@@ -51,6 +51,6 @@ function closeUdp(socket: { close(): unknown }): void {
   try {
     socket.close()
   } catch {
-    // It was closed in this turn of the event loop, and has not emitted `close` yet.
+    // The socket was closed in this turn of the event loop, and has not emitted `close` yet.
   }
 }

@@ -46,7 +46,7 @@ export async function withChangeLock<T>(
       } finally {
         await lock.stop().catch(() => {}) // the system is closing
       }
-    // The holder may just be ending.
+    // The lookup may find nothing, as the lock's holder may just be ending.
     const other = await (await system.lookup(changeLock, NAME))?.ask.describe().catch(() => undefined)
     const text = `another change of machines is under way (${other ?? 'its node does not answer'})`
     if (core.platform.now() > until) throw new InvalidCall(`${change}: ${text}; try again when it has ended`)

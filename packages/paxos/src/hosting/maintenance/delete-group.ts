@@ -39,7 +39,7 @@ export async function deleteReplicated(by: By, group: string): Promise<number> {
   await refreshHealth(by, census)
   return found.length
 }
-/** Throws if the group may be out of sight, or if `found` may include the keys of another one. */
+/** Throws if the group may exist only on missing disks, or if `found` may include the keys of another group. */
 function checkFound({ disks }: Census, group: string, found: readonly GroupSafety[]): void {
   const holders = [...hidingNodes(disks).keys()]
   if (found.length === 0 && holders.length > 0)

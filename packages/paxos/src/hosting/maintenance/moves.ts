@@ -191,7 +191,7 @@ async function forgetEmptyNode(by: By, census: Census, node: string): Promise<vo
   const site = census.sites.find(({ name }) => name === node)
   if (site !== undefined) {
     await disks.update(node, { flags: { decommissionedBy: site.id } })
-    // a node that has any replica lists itself again
+    // a node that still has a replica would put itself back on the list of nodes with data
     const registry = await nodeReplicasOf(by, node)
     for (const { name, voters } of census.retired)
       for (const voter of voters) if (voter.node === node) await registry.ask.forget(voter.member, name)

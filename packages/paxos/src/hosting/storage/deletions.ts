@@ -38,7 +38,7 @@ export function deletionsOf(state: RegistryState): readonly Deletion[] {
   return (state.deletions ??= (state.store?.note(DELETIONS_NAME) as { all: Deletion[] } | undefined)?.all ?? [])
 }
 
-/** Runs in a node's replica registry, which has a store. */
+/** Deletes this node's replicas of the groups in `all` that it has not deleted yet. Runs in its replica registry. */
 export async function applyDeletions(state: RegistryState, all: readonly Deletion[]): Promise<void> {
   const [store, { seats }] = [state.store!, state]
   const added = newDeletions(all, deletionsOf(state))

@@ -33,7 +33,7 @@ export interface NodeFlags {
 export interface NodeData extends DiskDoubt, NodeFlags {
   readonly list: DataNodes
   readonly hasReplicas: boolean
-  /** Releases before 0.8 leave this out. */
+  /** The deletions of groups that the node knows. Releases before 0.8 leave this out. */
   readonly deletions?: readonly Deletion[]
   readonly recovery?: RecoveryRole
   /** True while the node takes no new replicas. */

@@ -116,7 +116,10 @@ export class Gauge {
     Atomics.sub(this.#words, this.#at + TAKEN, 1 << COUNT_SHIFT)
   }
 
-  /** Lists a ring, unless more than `taken` slots have been taken. It takes one more, so that each `take` under way fails. */
+  /**
+   * Lists a ring in the gauge, unless more than `taken` slots have been taken. Takes one more, so that concurrent takes
+   * fail.
+   */
   lend(address: number, owner: number, taken: number): boolean {
     const words = this.#words
     const at = this.#at

@@ -14,12 +14,12 @@ import { RingControl } from '../ring/control.ts'
 import type { Home } from '../home.ts'
 import type { ChannelPeer } from './peers.ts'
 
-/** The most room that a report gives. No buffer holds that many values. */
+/** The most free slots that a home reports to its peers. No buffer holds that many values. */
 export const MAX_ROOM: number = 2 ** 28
 /** Reduces a sum of the counts in reports to a small signed number, since those wrap at 30 bits. */
 export const wrappedTries = (count: number): number => (count << 2) >> 2
 
-/** Gives a home that gets peers its Room and its RingControl. Only a buffer that makes senders wait needs them. */
+/** Creates a home's Room and RingControl when other threads begin to use it. Only a buffer that blocks senders needs them. */
 export function equip(home: Home, known?: number): void {
   if (home.capacity === 0 || home.overflow !== 'wait') return
   home.room = new Room(home, known)
@@ -64,7 +64,7 @@ export class Room {
     return true
   }
 
-  /** Lists a ring that has all values of the buffer. Returns false if a value is on its way to the home. */
+  /** Lists in the gauge a ring that has all values of the buffer. Returns false if a value is on its way to the home. */
   lend(address: number): boolean {
     if (!this.gauge!.lend(address, this.#home.core.platform.thread, this.known)) return false
     this.known = wrapped(this.known + 1)

@@ -39,7 +39,7 @@ export class ImplicitEnd {
   get hasNoticedStop(): boolean {
     return this.#cell.core.cancellations.scopeOf(this.#cell).isSeen
   }
-  /** True if the abort has probably ended a wait between two jobs, and no job. */
+  /** True if the abort has probably interrupted the goroutine between two jobs, and not in the middle of one. */
   wasIdle(error: unknown): boolean {
     return error instanceof Aborted
       ? error.ran === 'no'
