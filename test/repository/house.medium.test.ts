@@ -50,6 +50,19 @@ const cases: Record<string, Case> = {
       'packages/ring/src/hashing/strategies/jump.ts': `import '../hash/hash.ts'`,
     },
   },
+  'only the files that put a thread together import the whole Core': {
+    rule: house.onlyAssemblersImportCore,
+    broken: [
+      { [`${a}/hosting/host.ts`]: `import type { Core } from '../core/thread/core.ts'` },
+      { [`${a}/core/thread/waiting.ts`]: `import { Core } from './core.ts'` },
+      { [`${a}/system/closing/shutdown.ts`]: `let core: import('../../core/thread/core.ts').Core` },
+    ],
+    kept: {
+      [`${a}/system/tracing.ts`]: `import { Core } from '../core/thread/core.ts'`,
+      [`${a}/hosting/host.ts`]: `import type { HostingThread } from './thread.ts'`,
+      [`${a}/core/timers.test.ts`]: `import { Core } from './thread/core.ts'`,
+    },
+  },
   'nothing inside a package imports its index.ts': {
     rule: house.nothingImportsAnIndex,
     broken: [

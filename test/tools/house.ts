@@ -225,6 +225,29 @@ function againstTheOrder(tree: Tree): Against[] {
   return found
 }
 
+const CORE = 'packages/actors/src/core/thread/core.ts'
+/** The files that put a thread together: they create its `Core`, extend it, or connect it to its platform. */
+const ASSEMBLERS = new Set(
+  [
+    'core/thread/platform.ts',
+    'system/main-thread.ts',
+    'system/tracing.ts',
+    'metrics/traced-core.ts',
+    'testing/determinism.ts',
+    'testing/probe.ts',
+    'testing/simulation/core.ts',
+    'testing/workflows/inert-refs.ts',
+  ].map(path => `packages/actors/src/${path}`),
+)
+
+/** A file names the services that it needs by a thread interface, so a reader sees what it can depend on. */
+export function onlyAssemblersImportCore(tree: Tree): string[] {
+  return ruled(tree)
+    .filter(([path]) => !ASSEMBLERS.has(path))
+    .filter(([path, text]) => importsOf(text).some(({ specifier }) => resolved(path, specifier) === CORE))
+    .map(([path]) => `${path} imports the whole Core: use a thread interface, such as that of its folder's thread.ts`)
+}
+
 /** A package's index.ts is for those outside: a file within that imports it makes a knot. */
 export function nothingImportsAnIndex(tree: Tree): string[] {
   return ruled(tree).flatMap(([path, text]) =>

@@ -2,7 +2,7 @@
 //
 // Invariant: the ref decides on whose behalf that is: the actor that holds the ref, or no actor.
 import type { ActorRef, AskLimits } from '../core/actors/ref.ts'
-import type { Core } from '../core/thread/core.ts'
+import type { HostingThread } from './thread.ts'
 import { cancellationOf } from '../core/turns/cancellation/cancellable-ask.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { supports } from '../core/peers/release.ts'
@@ -57,7 +57,7 @@ export function localNodeOf(ref: AnyRef): string | undefined {
 
 /** True if all nodes that host actors in the cluster of the ref's system have the feature. */
 export function allSupport(ref: AnyRef, feature: Parameters<typeof supports>[1]): boolean {
-  const core = (ref as unknown as Partial<ActorRef>).address?.protocol.core as Core | undefined
+  const core = (ref as unknown as Partial<ActorRef>).address?.protocol.core as HostingThread | undefined
   return core?.sites.all.every(({ release }) => supports(release, feature)) ?? true
 }
 
@@ -132,7 +132,7 @@ export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
     beginWait: () => (endSignal.aborted ? { signal: endSignal, end() {} } : beginLockWait(owner)),
     deferRelease: (resource, release) => deferRelease(owner, resource, release),
     reclaim: resource => releaseFor(owner, resource),
-    cancelledRuns: (core as Core).offloads.watchCancelled(owner),
+    cancelledRuns: (core as HostingThread).offloads.watchCancelled(owner),
     enclose: (lock, work) => runWith(core.platform, { lock }, work),
     enclosing: runningCode(core.platform).lock,
     isStarting: owner.turn?.method.name === 'started',
@@ -142,7 +142,7 @@ const isPipe = ({ kind }: Work): boolean => kind === 'piped promise'
 
 /** Cancelled code gets locks only in a shield. A stopped goroutine that is not explicit gets them anywhere, to clean up. */
 function beginLockWait(owner: Cell): ReturnType<LockHolder['beginWait']> {
-  const scope = (owner.core as Core).channels.scopeOf(owner)
+  const scope = (owner.core as HostingThread).channels.scopeOf(owner)
   const controller = new AbortController()
   const end = (): void => void wait.listed?.remove(wait)
   const wait = waitNode('lock', error => {

@@ -12,7 +12,7 @@ import { checkOption, checkTimeout } from '../../core/option-checks.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
 import { supports } from '../../core/peers/release.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import type { Core } from '../../core/thread/core.ts'
+import type { HostingThread } from '../../hosting/thread.ts'
 import { receiver } from '../../hosting/host.ts'
 import { type DataHost, dataHosts, type ReplicaMoveOptions } from '../../hosting/nodes/data-hosts.ts'
 import type { System } from '../system.ts'
@@ -101,7 +101,7 @@ export class Maintenance implements NodeMaintenance {
     })
   }
 
-  get #core(): Core {
+  get #core(): HostingThread {
     return receiver(this.#system).core
   }
   get #members(): string[] {
