@@ -344,7 +344,7 @@ function stopForwarder(ctx: ProxyContext): void {
   const forwarder = keyForwarderOf(ctx)
   if (forwarder !== undefined) stopIfIdle(ctx, forwarder).catch(() => {}) // the system is closing
 }
-/** In a group that was created again, the old numbers of the session and of deferred replies are another client's. */
+/** Starts a new session if the group was deleted and created again, as the old numbers may now be another client's. */
 function followFounding(ctx: ProxyContext, founder: string): void {
   const { state } = ctx
   const isReplaced = state.founder !== undefined

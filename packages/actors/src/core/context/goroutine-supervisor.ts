@@ -85,14 +85,14 @@ export class SupervisedEntry {
   isOfStartedHook = false
   /** True while no run may start, because the actor has just arrived or is about to go. */
   isHeld = false
-  /** True once a shutdown has started it again (core/supervision/recalled-services.ts). */
+  /** True once a shutdown has started this service again (core/supervision/recalled-services.ts). */
   isOnCall = false
   #inputs: Chan[] | undefined = undefined
   /** How many runs in a row have failed soon after their start, and when the latest run has started. */
   failures = 0
   startedAt = -Infinity
   streams: Chan[] = []
-  /** The channels of `produce` among the arguments of that run. */
+  /** The channels of `produce` among the arguments of the goroutine's latest run. */
   producedInputs: Chan[] = []
   cancelBackoff: (() => void) | undefined = undefined
   /** Set if a task waits. Resolves with undefined if the actor moves away first. */
@@ -107,7 +107,7 @@ export class SupervisedEntry {
   get restarts(): boolean {
     return this.data.spec?.[2] === true || this.hasLostMailbox
   }
-  /** The channels among its arguments, and its mailbox, to which others have sent during the shutdown. */
+  /** The service's input channels, its mailbox included, to which others have sent during the shutdown. */
   get wantedInputs(): Chan[] {
     this.#inputs ??= [...objectsIn([this.data.spec?.[1], this.data.mailbox])].flatMap(end =>
       end instanceof End && end.constructor !== Sender ? [End.chanOf(end)] : [],

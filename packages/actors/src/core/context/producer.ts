@@ -36,7 +36,7 @@ const MISPLACED_OPTIONS =
 const OPTION_KEYS: readonly string[] = ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[]
 /** How long a producer whose channel has been failed may go on, so that it can end by itself. */
 const FAILED_LIMIT_MS = 1_000
-/** How often a producer's last send is checked. After that send it also has this long to return. */
+/** How often a producer's last send is checked. After that send, the producer also has this long to return. */
 const SEND_POLL_MS = 20
 
 /** A hidden last argument, which tells the goroutine's thread that it runs a producer. */
@@ -74,7 +74,7 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   )
   if (starter !== undefined) {
     const produced = (starter.produced ??= new Set()).add(chan)
-    // One that ends on request may leave values, which its starter must have the time to pass on.
+    // A producer that ends on request may leave values in its channel, which its starter needs time to pass on.
     void Promise.allSettled([Task.observe(task)]).then(() => starter.isAskedToEnd || produced.delete(chan))
     starter.passRequestToProducer(chan)
   }
@@ -91,7 +91,7 @@ function endsWithOptions(what: unknown, args: readonly unknown[]): boolean {
   )
 }
 
-// ── the goroutines that read it ────────────────────────────────────────────────────────────────────────────────
+// ── a producer's readers ───────────────────────────────────────────────────────────────────────────────────────
 
 /** Counts a goroutine with these arguments as a holder of the receivers `inputs`, until it has `ended`. */
 export function followReader(inputs: Chan[], init: unknown[], ended: Promise<unknown>, isMember: boolean): void {
@@ -99,14 +99,14 @@ export function followReader(inputs: Chan[], init: unknown[], ended: Promise<unk
   const isStage = output instanceof Output
   const followed = inputs.filter(({ stream }) => {
     const { holders } = stream!
-    // Only the thread of `produce` counts. A stage or a member that starts elsewhere ends with a holder that it knows.
+    // Only the thread that called `produce` counts holders. A stage or member elsewhere ends with a holder that is counted.
     if (holders === undefined && !isStage && !isMember) stream!.handOn()
     return holders && Object.assign(holders, { count: holders.count + 1, isTied: holders.isTied || isStage })
   })
   const released = Promise.allSettled([ended]).then(() => followed.filter(release))
   if (isStage) End.chanOf(output.sender).stream!.inputsEnded = released.then(all => Promise.all(all.map(producerEnded)))
 }
-/** Called when a goroutine's function has ended with `result`. */
+/** Releases the producers that a goroutine has started, when its function has ended with `result`. */
 export function leaveProducers({ produced }: GoroutineRunner, result?: unknown): void {
   if (!produced?.size) return
   for (const object of objectsIn(result)) if (object instanceof Receiver) End.chanOf(object).stream?.handOn()
@@ -122,7 +122,7 @@ function release(chan: Chan): boolean {
 export const isOfCancelledProducer = (error: unknown): boolean =>
   hasCause(error, cause => cause instanceof ActorStopped && cause.method === 'produce')
 
-// ── on its own thread ──────────────────────────────────────────────────────────────────────────────────────────
+// ── on the producer's thread ───────────────────────────────────────────────────────────────────────────────────
 
 /** If a goroutine's arguments end with an Output, removes it, ties its channel to the goroutine, and returns true. */
 export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {

@@ -292,7 +292,7 @@ export class Spawning {
     if (isFree && this.goroutines.spare.shouldDefer(loaded.protocol.number)) return this.#defer(loaded, request)
     return this.#spawnOn(this.#homeOf(request, loaded), loaded, request)
   }
-  /** Does all that can fail now, and leaves the choice of a thread for later. */
+  /** Defers a goroutine's start: does all that can fail now, and leaves the choice of a thread for later. */
   #defer(loaded: LoadedBehavior, request: SpawnRequest): Started {
     const { platform, channels } = this.#core
     this.checkDefined(request.behavior)

@@ -131,7 +131,7 @@ export class Maintenance implements NodeMaintenance {
     return [...dataHosts.values()].toSorted((a, b) => Number(b.name === 'replicated') - Number(a.name === 'replicated'))
   }
 
-  /** `change` is the call's name, followed by its argument. */
+  /** Runs `work` under the cluster's change lock. `change` is the call's name, followed by its argument. */
   #change<T>(change: string, wait: WaitForLock, work: (hosts: readonly DataHost[]) => Promise<T>): Promise<T> {
     const call = change.split(' ')[0]!
     return this.#shutdown.untilClose(call, async () => {

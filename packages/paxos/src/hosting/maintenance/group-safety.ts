@@ -15,7 +15,7 @@ export interface Voter {
   readonly node: string
   /** `lost`: its node has answered without it. `absent`: its node is down, or has not answered. */
   readonly state: 'current' | 'behind' | 'lost' | 'absent'
-  /** Set if its disk was restored or damaged. It votes again only once all other voters have answered it. */
+  /** Set if the replica's disk was restored or damaged. It votes again only once all other voters have answered it. */
   readonly isInDoubt?: true
 }
 export interface GroupSafety {
@@ -106,7 +106,7 @@ export function commonName(groups: readonly GroupSafety[]): string {
   for (const group of groups) while (name !== '' && !belongsTo(name, group.name, group.latest)) name = parent(name)
   return name
 }
-/** Sorts groups into those that one deletion covers. */
+/** Partitions the groups, so that one deletion covers each part. */
 export function byOwner(groups: readonly GroupSafety[]): GroupSafety[][] {
   const ownerOf = ({ name, latest }: GroupSafety): string =>
     JSON.stringify([latest.behavior, latest.isKeyed, latest.owner ?? (latest.isKeyed ? name.split('/')[0] : name)])

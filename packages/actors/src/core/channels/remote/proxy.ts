@@ -104,7 +104,7 @@ export class Proxy extends TimerNode {
   joinRing(chan: Chan): Port | undefined {
     const gauge = this.slots.gauge ?? this.slots.findGauge()
     if (gauge?.isLent !== true || this.#isBroken || this.entry.proxy !== this) return undefined
-    // What this thread has sent to the home must take effect first.
+    // This thread may join the ring only once its earlier frames have taken effect at the home.
     if (this.#hasSentClose || chan.stream?.needsHome === true || this.awaitsLateValue()) return undefined
     this.#hasAbandoned = false
     return this.core.channels.ensureRings().join(chan, this.entry, gauge)
@@ -196,7 +196,7 @@ export class Proxy extends TimerNode {
     this.#post(mayBeClosed ? frame.CLOSE_IF_OPEN : frame.CLOSE, this.slots.takeCredit())
   }
 
-  /** Handles CLOSED. */
+  /** Handles the home's CLOSED frame, which says that the channel is closed. */
   onClosed(): void {
     this.closed = true
     this.#hasSentClose = false

@@ -25,7 +25,7 @@ export class Cancellations {
   readonly held = new Map<string, CancellableAsk>()
   /** Cancellations whose asks may yet come, as from a router's mailbox. Each lapses, since ask numbers repeat. */
   readonly #early = new Map<string, number>()
-  /** When the last of them lapses. An ask that reaches this thread later needs no look-up. */
+  /** When the last early cancellation lapses. An ask that reaches this thread later needs no look-up. */
   earlyUntil = -Infinity
   readonly #core: TurnThread
 
@@ -87,7 +87,7 @@ export class Cancellations {
     } else if (thread === platform.thread) this.cancel(thread, number, false)
     else calls.send(thread, 'cancelAsk', [number, false])
   }
-  /** Makes an ask fail as expired when its turn comes, unless that has begun. Any thread may have it, so all are told. */
+  /** Makes a queued ask fail as expired instead of starting its turn. Any thread may hold the ask, so all are told. */
   dropIfQueued(ask: Ask): void {
     const { calls, nodes } = this.#core
     const { thread: self, number } = ask.handle()
