@@ -15,8 +15,8 @@ import {
   ENDS,
   serialHigh,
   serialOf,
-  CODE,
-  wireTicketOf,
+  NOTICE,
+  writeOldForm,
 } from '../frames/channel-frame.ts'
 import { NotSendable, packError, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
@@ -265,10 +265,11 @@ export class Outbound extends ScratchFrame {
     }
     words[2] = this.#keyBirth | message.origin
     words[3] = this.#keyLow
-    words[4] = ((message.op & CODE) << 24) | this.#keyHigh
+    words[4] = (message.op << 24) | this.#keyHigh
     words[5] = message.seq
     words[6] = message.life
-    words[7] = message.op > CODE ? wireTicketOf(message) : message.ticket
+    words[7] = message.ticket
+    if (message.op >= NOTICE) writeOldForm(words, message)
     let flags = this.#ends ? ENDS : 0
     if (message.claimAt >= 0) {
       flags |= CLAIM

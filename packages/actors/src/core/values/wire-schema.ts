@@ -11,6 +11,7 @@ import { assertNever } from '../platform.ts'
  * The type of one packed item. Four types are process-local numbers that need translation: `protocol`, `place` (a
  * thread id), `channel` (a channel key, two items on the wire), and `moment` (a clock time, sent as the time that
  * remains). `place or none` may be -1. `body` is bytes that hold a wire-encoded value. Other types are sent unchanged.
+ * `true or absent` can only be the last field of an array.
  */
 export type WireField =
   | 'protocol'
@@ -20,6 +21,7 @@ export type WireField =
   | 'moment'
   | 'body'
   | 'text'
+  | 'true or absent'
   | { readonly least: number; readonly most: number }
   | { readonly oneOf: readonly string[] }
 
@@ -55,7 +57,7 @@ export function toWire(schema: WireSchema, plain: unknown, names: WireNames): un
   for (const [at, field] of schema.entries()) {
     const item = items[at]
     if (field === 'channel') wire.push(names.place(birthOf(item as number)), serialOf(item as number))
-    else wire.push(encodeField(field, item, names))
+    else if (at < items.length) wire.push(encodeField(field, item, names))
   }
   return wire
 }
@@ -68,7 +70,7 @@ export function fromWire(schema: WireSchema, wire: unknown, names: WireNames): u
   let at = 0
   for (const field of schema) {
     if (field === 'channel') plain.push(keyOf(names.thread(items[at++] as string), items[at++] as number))
-    else plain.push(decodeField(field, items[at++], names))
+    else if (at < items.length) plain.push(decodeField(field, items[at++], names))
   }
   return plain
 }
@@ -87,6 +89,7 @@ function encodeField(field: WireField, item: unknown, names: WireNames): unknown
       return number - names.now()
     case 'body':
     case 'text':
+    case 'true or absent':
       return item
     case 'channel':
       throw new TypeError('a channel takes two items, and so an array')
@@ -107,6 +110,7 @@ function decodeField(field: WireField, item: unknown, names: WireNames): unknown
       return (item as number) + names.now()
     case 'body':
     case 'text':
+    case 'true or absent':
       return item
     case 'channel':
       throw new TypeError('a channel takes two items, and so an array')

@@ -25,7 +25,16 @@ class Mixed {
 let raised = 0
 const mixedTravel: Serializer<Mixed> = {
   tag: 'mixed',
-  wire: ['protocol', 'channel', 'place', 'place or none', 'moment', { least: 0, most: 9 }, { oneOf: ['a', 'b'] }],
+  wire: [
+    'protocol',
+    'channel',
+    'place',
+    'place or none',
+    'moment',
+    { least: 0, most: 9 },
+    { oneOf: ['a', 'b'] },
+    'true or absent',
+  ],
   pack: ({ items }) => items,
   unpack(plain) {
     raised++
@@ -161,4 +170,15 @@ describe('the wire dialect', () => {
     tryOut(() => codec.packWire(new Set(Array.from({ length: 65_000 }, () => ({})))))
     expect(Math.min(packed, refused)).toBeGreaterThan(10)
   })
+})
+
+test('a last field that is `true or absent` arrives as it was sent, and any other value is refused', () => {
+  const { one, two } = pair()
+  const lastItems = (...last: unknown[]): unknown[] => {
+    const body = bodyOf(one.codec.packWire(new Mixed([0, keyOf(1, 5), 1, -1, 1200, 3, 'b', ...last])))
+    new WireScan(kinds).body(body, 0, body.length, { place: () => true, protocol: () => true })
+    return (two.codec.decode(body, 0, body.length, undefined) as Mixed).items.slice(7)
+  }
+  expect([lastItems(), lastItems(true)]).toEqual([[], [true]])
+  expect(() => lastItems(false)).toThrow('a flag that is not true')
 })

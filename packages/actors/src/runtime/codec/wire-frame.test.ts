@@ -118,6 +118,9 @@ describe('a frame that cannot be right is refused', () => {
     answer(frame.REPLY, 0, 5),
     answer(frame.FAILURE, 1, ...failure),
     about(1),
+    about(channel.FLUSHED),
+    about(channel.DEPART),
+    made({ kind: frame.CHANNEL, count: 1, body: [5] }, both(1, 1), 5, channel.PUT_BACK << 24, 0, 0, 0),
     claim(channel.RECEIVE, both(1, 1)),
   ])('though a right one is not (%#)', ({ enter }) => {
     expect(enter).not.toThrow()
@@ -150,6 +153,12 @@ describe('a frame that cannot be right is refused', () => {
     ['a failure that is a number', answer(frame.FAILURE, 1, 5)],
     ['an answer to an actor', made({ kind: frame.REPLY }, both(0, 1), 7, 0, 1)],
     ['news of a channel that there are not', about(14)],
+    ['an operation of rings', about(channel.WAKE)],
+    ['an operation beyond the last', about(channel.DEPART + 1)],
+    [
+      'a FLUSH with a value',
+      made({ kind: frame.CHANNEL, count: 1, body: [5] }, both(1, 1), 5, channel.FLUSH << 24, 0, 0, 0),
+    ],
     ['a claim of nobody who waits', claim(channel.WITHDRAW, both(1, 1))],
     [
       'a claim that is cut',

@@ -179,9 +179,12 @@ export class FrameValidator {
     if (claims) words[base + 9] = channel.UNTRUSTED_CLAIM
   }
   #valueOf(op: number): Arguments {
-    if (op === channel.PUT || op === channel.SEND || op === channel.VALUE) return 'one'
-    if (op === channel.FAILED) return 'object'
-    const known = (op >= channel.GREET && op <= channel.BUSY) || (op >= channel.TAKEN && op <= channel.ROOM)
+    if (channel.isPut(op) || op === channel.SEND || op === channel.VALUE) return 'one'
+    if (op === channel.FAILED || op === channel.NOTICE) return 'object'
+    const known =
+      (op >= channel.GREET && op <= channel.BUSY) ||
+      (op >= channel.TAKEN && op <= channel.ROOM) ||
+      (op >= channel.FLUSHED && op <= channel.DEPART)
     return known ? 'none' : this.#bad('operation of a channel', 4)
   }
 

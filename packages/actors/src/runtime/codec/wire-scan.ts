@@ -154,9 +154,11 @@ export class WireScan extends WireMarks {
     const schema = this.#kinds[this.integer(0, this.#kinds.length - 1)]!.wire
     if (schema === undefined) throw this.bad('an instance that does not leave its process')
     if (!isList(schema)) return this.#field(schema)
-    if (this.arrayLength(this.token()) !== itemsOf(schema)) throw this.bad('no array of so many items as its kind has')
+    const absent = itemsOf(schema) - this.arrayLength(this.token())
+    if (absent !== 0 && !(absent === 1 && schema.at(-1) === 'true or absent'))
+      throw this.bad('no array of so many items as its kind has')
     this.objectCount++
-    for (const field of schema) this.#field(field)
+    for (let at = 0; at < schema.length - absent; at++) this.#field(schema[at]!)
   }
   #field(field: WireField): void {
     if (typeof field === 'object') {
@@ -181,6 +183,9 @@ export class WireScan extends WireMarks {
         return this.#sealed()
       case 'text':
         return void this.string('a text', this.end)
+      case 'true or absent':
+        if (this.token() !== 0xc3) throw this.bad('a flag that is not true')
+        return
     }
     return assertNever(field)
   }
