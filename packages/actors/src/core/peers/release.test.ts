@@ -1,10 +1,11 @@
-// Operators look up in docs/reference/compatibility.md which releases form a cluster.
-import { readFileSync } from 'node:fs'
+// Holds the tree to the steps of a release in CONTRIBUTING.md.
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { RELEASE, troupeVersion } from './release.ts'
+import { nextVersionFor, RELEASE, supports, troupeVersion } from './release.ts'
 
-const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../../..', path), 'utf8')
+const root = join(import.meta.dirname, '../../../../..')
+const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
 test('docs/reference/compatibility.md lists this release, and the oldest one that it works with', () => {
   const { version } = JSON.parse(read('packages/actors/package.json')) as { version: string }
@@ -14,4 +15,30 @@ test('docs/reference/compatibility.md lists this release, and the oldest one tha
   expect(page).toContain(`\n| ${version} |`)
   expect(page).toContain(`| | ${number} | ${oldest.version} to ${version} |`)
   expect(page).toMatch(new RegExp(String.raw`\| ${oldest.version} \| [\da-f]{7} \| ${oldest.number} \|`))
+})
+
+test('only the previous release is admitted', () => {
+  expect(RELEASE.oldest).toEqual({ number: RELEASE.number - 1, version: troupeVersion(RELEASE.number - 1) })
+})
+
+test('no source tests a feature that every admitted node has', () => {
+  const sources = globSync('{packages,apps}/*/src/**/*.ts', { cwd: root }).filter(path => !path.endsWith('.test.ts'))
+  const tested = sources.flatMap(path =>
+    Array.from(read(path).matchAll(/\b(?:supports|allSupport)\([^']*?, '(\w+)'\)/g), ([, feature]) => ({
+      path,
+      feature,
+    })),
+  )
+  expect(tested).not.toEqual([])
+  expect(tested.filter(({ feature }) => supports(RELEASE.oldest.number, feature as never))).toEqual([])
+})
+
+test.each([
+  [0, '0.1.0'],
+  [8, '0.3.0'],
+  [9, '0.7.0'],
+  [12, '0.7.0'],
+  [13, '0.8.0'],
+])('a node of protocol %i is upgraded to %s next', (release, version) => {
+  expect(nextVersionFor(release)).toBe(version)
 })
