@@ -1,0 +1,41 @@
+// A channel of `produce` is known by its epoch, as 0.7.0 expects, or by a field of its ends, which a later release writes.
+import { expect, test } from 'vitest'
+import { End } from '../../src/core/channels/ends.ts'
+import { behavior, goroutine, node, type Receiver, type Ref, type Sender } from '../../src/index.ts'
+import { simulateNodes } from '../../src/testing/index.ts'
+
+const chanOf = (end: Receiver<number>) => End.chanOf(end as unknown as End)
+const entryOf = (end: Receiver<number>) => chanOf(end).core.channels.entries.get(chanOf(end).key!)!
+const marksOf = (end: Receiver<number>): boolean[] => [
+  chanOf(end).stream?.isProduced === true,
+  entryOf(end).hasProducedField,
+]
+
+const writeOne = goroutine(import.meta, 'write one', (_ctx, out: Sender<number>) => out.send(1))
+const relay = behavior(import.meta, {
+  name: 'relay',
+  state: () => ({}),
+  handlers: {
+    marks: (_ctx, end: Receiver<number>) => marksOf(end),
+    marksAt: (_ctx, next: Ref<{ marks(end: Receiver<number>): boolean[] }>, end: Receiver<number>) =>
+      next.ask.marks(end),
+  },
+})
+
+test('an end is sent with the field only if it has come with it, and either form marks its channel', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const a = cluster.system('a')
+      const b = await a.spawn(relay, undefined, { on: node('b') })
+      const c = await a.spawn(relay, undefined, { on: node('c') })
+      const produced = a.produce(writeOne)
+      expect(await b.ask.marksAt(c, produced)).toEqual([true, false])
+
+      const { receiver } = a.channel<number>()
+      expect(await b.ask.marksAt(c, receiver)).toEqual([false, false])
+      entryOf(receiver).hasProducedField = true
+      expect(await b.ask.marksAt(c, receiver)).toEqual([true, true])
+    },
+    { nodes: 3 },
+  ))
