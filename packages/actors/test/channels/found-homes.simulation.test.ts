@@ -2,6 +2,7 @@
 // go or take odd things along, closes that are not known everywhere, what is under way through a thread that is lost.
 import { after, type Receiver, select } from '@troupe/actors'
 import { afterEach, describe, expect, test } from 'vitest'
+import { leaveChannels } from '../../src/core/channels/moves/relocation.ts'
 import { atHomes, chanOf, type Cores, onCores } from './cores.ts'
 import { before, cannotUnpack, Price, reset } from './price.ts'
 
@@ -199,3 +200,20 @@ test('who has something under way to the home that has come hears of it when the
   }
   expect(broken).toBeGreaterThan(0)
 })
+
+test.each([0, 4])("a retiring thread's home survives a send that reaches its successor first, capacity %i", capacity =>
+  onCores(async cores => {
+    const home = cores.channel<number>(1, { capacity })
+    const end = cores.give(home, 0)
+    await cores.sim.sleep(10)
+    const { channels } = cores.core(1)
+    const move = channels.move.bind(channels)
+    let release: (() => void) | undefined
+    channels.move = (...args) => ((release = cores.hold(1, 2)), move(...args))
+    while (release === undefined) await Promise.all([leaveChannels(channels, 2), cores.sim.sleep(10)])
+    const sent = end.send(7)
+    await cores.sim.sleep(10)
+    release()
+    expect(await Promise.all([end.receive(), sent])).toEqual([{ value: 7 }, undefined])
+  }),
+)
