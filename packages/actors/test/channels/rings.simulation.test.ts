@@ -289,7 +289,7 @@ describe('a channel returns to a ring', () => {
 describe('the memory of rings', () => {
   function takenBytes(cores: Cores): number {
     const running = cores.world.threads.filter(({ gone }) => !gone)
-    for (const _ of upTo(2)) for (const { core } of running) core.channels.rings?.sweep()
+    for (const _ of upTo(2)) for (const { core } of running) core.channels.rings?.tidy()
     return cores.core(0).channels.ensureRings().arena.takenBytes
   }
 
@@ -318,6 +318,23 @@ describe('the memory of rings', () => {
       const full = takenBytes(cores)
       for (const _ of upTo(200)) await home!.receive()
       expect(takenBytes(cores)).toBeLessThan(full / 10)
+    }))
+
+  test('is given back by an idle channel that has held many values, which stays on a ring', () =>
+    onRings(async cores => {
+      const [home, sender, receiver] = everywhere<number>(cores, 20_000)
+      for (const n of upTo(10_000)) await sender!.send(n)
+      await cores.sim.sleep(50)
+      for (const n of upTo(10_000)) expect((n % 2 ? receiver! : home!).tryReceive()).toEqual({ value: n })
+      const waiting = receiver!.receive()
+      const grown = takenBytes(cores)
+      await cores.sim.sleep(10_000)
+      takenBytes(cores)
+      await cores.sim.sleep(50)
+      expect(takenBytes(cores)).toBeLessThan(grown / 4)
+      expect(hasRing(home!)).toBe(true)
+      await sender!.send(7)
+      expect(await waiting).toEqual({ value: 7 })
     }))
 
   test('is given back by a lost thread, for its values and for its own rings', () =>

@@ -113,6 +113,7 @@ export class RingControl {
     if ([...home.senders, ...home.receivers].some(waiter => waiter.needsHold)) return false
     const cells = Math.min(Math.max(capacity, MIN_CELLS), Math.max(FIRST_CELLS, GROWTH * buffer.count))
     const hold = this.#rings.create(capacity, cells)
+    if (hold !== undefined && cells > FIRST_CELLS) hold.shrink = () => chan.leaveRing()
     if (hold !== undefined && this.#fill(hold) && room!.lend(hold.seats.address)) return this.#use(hold)
     hold?.ring.freeAll()
     if (hold !== undefined) this.#rings.retire(hold)

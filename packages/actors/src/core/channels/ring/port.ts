@@ -26,9 +26,11 @@ import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './s
 
 /**
  * A wake-up costs many times as much as a value. So a thread that is woken in a burst naps when it parks again: it is then
- * woken for half a buffer or when its partner pauses, and otherwise by its own timer after this long.
+ * woken for a share of the buffer or when its partner pauses, and otherwise by its own timer after this long.
  */
 const NAP_MS = 2
+/** That share, by side. Senders are woken earlier, so that they refill the buffer before its receivers run out. */
+const SHARE_TO_WAKE = [0.75, 0.5] as const
 const MIN_CAPACITY_FOR_NAPS = 16
 const MAX_UNCHECKED_OPERATIONS = 32
 /** After a poll for an answer has failed, the next ones are skipped. Their number doubles with each failure, up to this. */
@@ -214,7 +216,7 @@ export class Port {
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
-    if (!this.#isFeeding) return false
+    if (!this.#isFeeding || this.#core.platform.afterMicrotasks === undefined) return false
     this.#isFeeding = false
     return this.#isAttached() && this.#seats.haveOthersTried(RECEIVERS)
   }
@@ -440,11 +442,12 @@ export class Port {
       const available = this.ring.available(side === SENDERS)
       if (available <= seats.wokenThreads) return available > 0 ? this.#checkBy(seats.overdueAt) : undefined
       const isNapping = !isUrgent && seats.isNapping(seat, side)
-      if (isNapping && 2 * available < this.#chan.capacity) {
+      const missing = SHARE_TO_WAKE[side] * this.#chan.capacity - available
+      if (isNapping && missing > 0) {
         if (!this.#isOwing) this.#rings.owe(this)
         this.#isOwing = true
         // Other threads fill or empty the buffer, too.
-        seats.putOff(seat, side, Math.min(MAX_UNCHECKED_OPERATIONS, (this.#chan.capacity - 2 * available) >> 2))
+        seats.putOff(seat, side, Math.min(MAX_UNCHECKED_OPERATIONS, missing >> 1))
         if (seats.parkedThreads(side) === 1) return
         withNapping = false
         continue

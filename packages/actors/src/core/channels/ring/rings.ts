@@ -17,6 +17,8 @@ import { Seats } from './seats.ts'
 
 /** Between the sweeps of a thread's housekeeping, one runs whenever the holds to be swept have doubled from this many. */
 const MIN_HOLDS_PER_SWEEP = 64
+/** Growing again copies the values, so a ring keeps its size between bursts that are closer than this. */
+const SHRINK_AFTER_MS = 10_000
 
 /** A ring in which this thread holds a seat. It does not refer to the channel, which may be garbage collected first. */
 export class RingHold {
@@ -27,6 +29,10 @@ export class RingHold {
   isRetired = false
   /** True while the thread may have something to free. */
   needsSweep = false
+  /** Seals a ring that has grown, so that a small one follows it. Only the owner's hold of such a ring has this. */
+  shrink: (() => void) | undefined = undefined
+  /** The number of values that had been received when `tidy` last saw it change, and the time of that. */
+  lastUse: { readonly received: number; readonly at: number } | undefined = undefined
   constructor(ring: Ring, seats: Seats, owner: number) {
     this.ring = ring
     this.seats = seats
@@ -52,6 +58,7 @@ export class Rings {
   #lastRingId = 0
   readonly #owing: Port[] = []
   #isPauseAwaited = false
+  #hasYieldedToSender = false
 
   constructor(core: ChannelThread, memory: ArrayBufferLike) {
     this.#core = core
@@ -115,22 +122,34 @@ export class Rings {
   /** Notes that this thread has sent a value, whose block it must free after it is received. */
   sweepLater(hold: RingHold): void {
     hold.needsSweep = true
-    if (this.#toSweep.add(hold).size >= this.#sweepAt) this.sweep()
+    if (this.#toSweep.add(hold).size >= this.#sweepAt) this.#sweep()
   }
   /** Gives up a ring. The caller must not touch it afterwards. */
   retire(hold: RingHold): void {
     hold.isRetired = true
+    hold.shrink = undefined
     if (this.#tryFinish(hold)) this.#toSweep.delete(hold)
     else this.sweepLater(hold)
   }
-  sweep(): void {
+  /** Shrinks the grown rings that are idle, and frees what can be freed. The thread's housekeeping calls this. */
+  tidy(): void {
+    const now = this.#core.platform.now()
+    for (const hold of this.#toSweep) {
+      const { ring, lastUse, shrink } = hold
+      if (shrink === undefined) continue
+      if (ring.count > 0 || ring.received !== lastUse?.received) hold.lastUse = { received: ring.received, at: now }
+      else if (now - lastUse.at >= SHRINK_AFTER_MS) shrink()
+    }
+    this.#sweep()
+  }
+  #sweep(): void {
     for (const hold of this.#toSweep) if (this.#tryFinish(hold)) this.#toSweep.delete(hold)
     this.#sweepAt = MIN_HOLDS_PER_SWEEP + 2 * this.#toSweep.size
   }
   /** Frees what it can. Returns true if nothing is left to do. */
   #tryFinish(hold: RingHold): boolean {
     const { ring, seats } = hold
-    if (!ring.freeTaken()) return false
+    if (!ring.freeTaken() || hold.shrink !== undefined) return false
     if (!hold.isRetired) hold.needsSweep = false
     else if (hold.owner !== this.#core.platform.thread) seats.release()
     // A thread takes its seat before it ends its protection, so this order overlooks neither.
@@ -176,11 +195,21 @@ export class Rings {
     this.#isPauseAwaited = true
     void this.#awaitPause()
   }
+  /** Resolves with a receiver's `result` once the senders on this thread have run. */
+  async afterSender<T>(result: T): Promise<T> {
+    this.#hasYieldedToSender = true
+    await this.#core.platform.afterMicrotasks!()
+    this.#hasYieldedToSender = true
+    return result
+  }
   async #awaitPause(): Promise<void> {
     const { platform } = this.#core
-    await (platform.afterMicrotasks?.() ?? platform.yieldToEventLoop())
-    // Code that has only yielded to the event loop will go on sending.
-    while (platform.timeSlice?.hasYielded === true) await platform.yieldToEventLoop().then(platform.afterMicrotasks)
+    // Code that has only yielded, to the event loop or to a sender, will go on sending.
+    do {
+      this.#hasYieldedToSender = false
+      if (platform.timeSlice?.hasYielded === true) await platform.yieldToEventLoop()
+      await (platform.afterMicrotasks?.() ?? platform.yieldToEventLoop())
+    } while (this.#hasYieldedToSender || platform.timeSlice?.hasYielded === true)
     this.#isPauseAwaited = false
     this.pause()
   }
