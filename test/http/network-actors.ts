@@ -17,16 +17,29 @@ export const room = behavior(import.meta, {
       said.emit(ctx, line)
       for (let move = 0; move < moves; move++) moved.emit(ctx, move)
     },
+    find: takes(z.object({ name: z.coerce.string(), tags: z.array(z.string()) }), (_ctx, query) => query),
     tick: ctx => ++ctx.state.version,
     board: ctx => ({ version: ctx.state.version, cells: textOf(ctx.state.boardChars) }),
   },
-  options: { board: { readonly: true } },
+  options: { board: { readonly: true }, find: { readonly: true } },
 })
 
 /** @public Other threads load a goroutine by its export. */
 export const count = goroutine(import.meta, 'count', async (_ctx, values: number, out: Sender<string>) => {
   for (let value = 0; value < values; value++) await out.send(`${value} ${textOf(2_000)}`)
 })
+
+/** @public Sends half of its numbers, and the others once `hold` is closed. */
+export const tick = goroutine(
+  import.meta,
+  'tick',
+  async (_ctx, ticks: number, hold: AsyncIterable<never>, out: Sender<number>) => {
+    for (let value = 0; value < ticks; value++) {
+      if (value === ticks / 2) for await (const _ of hold);
+      await out.send(value)
+    }
+  },
+)
 
 export const desk = behavior(import.meta, {
   name: 'network-desk',
@@ -58,12 +71,15 @@ export const desk = behavior(import.meta, {
 /** `block` keeps later calls in the mailbox until `release` is closed. */
 export const vault = behavior(import.meta, {
   name: 'network-vault',
-  state: () => ({ ran: [] as string[] }),
+  state: () => ({ ran: [] as string[], hold: undefined as AsyncIterable<never> | undefined }),
   handlers: {
     async block(_ctx, release: AsyncIterable<never>) {
       for await (const _ of release);
     },
     write: ctx => ctx.state.ran.push(user.of(ctx)),
+    note: takes(z.string(), (ctx, text) => void ctx.state.ran.push(text)),
+    holdTicks: (ctx, hold: AsyncIterable<never>) => void (ctx.state.hold = hold),
+    ticks: takes(z.int(), (ctx, ticks) => ctx.produce(tick, ticks, ctx.state.hold!)),
     secret: () => 'secret',
     values: takes(z.int(), (ctx, values) => ctx.produce(count, values)),
     ran: ctx => ctx.state.ran,

@@ -20,6 +20,7 @@ const TRANSPORTS = ['calls by WebSocket', 'feeds by WebSocket', 'event stream'] 
 /** How long a run waits for what must come in the end. */
 const SETTLE_TIMEOUT_MS = 30_000
 const LINES = 60
+const TICKS = 40
 
 /** Returns numbers from 0 to 1 (mulberry32). */
 function randomOf(seed: number): () => number {
@@ -53,18 +54,21 @@ async function openWorld(system: System, plan: Plan) {
   const lobby = await system.spawn(room, plan.bytesPerSecond / 4)
   const desks = await system.spawn(sharded(plan.isPersistent ? persistent(desk) : desk))
   const safe: Ref<typeof vault> = await system.spawn(vault)
+  const diary: Ref<typeof vault> = await system.spawn(vault)
   const revoked = new Set<string>()
   /** The requests for the vault that have been identified, as caller and handler. */
   const identified: string[] = []
   const doors = {
-    room: door(lobby, { reads: ['board'], events: { said }, allow: anyone }),
+    room: door(lobby, { reads: ['board', 'find'], events: { said }, allow: anyone }),
     desk: door(desks, { calls: ['ticket', 'echo', 'put', 'add'], allow: user }),
     vault: door(safe, { reads: ['secret'], calls: ['write', 'values'], allow: user }),
+    diary: door(diary, { calls: ['note', 'ticks'], allow: user }),
   }
   const identify = ({ url, headers }: Request) => {
-    const name = headers.get('authorization')
+    const session = headers.get('authorization')
+    const name = session?.split('/', 1)[0] // 'hal/phone' is one of hal's sessions
     if (url.includes('/vault/')) identified.push(`${name} ${url.split('/').at(-1)}`)
-    return name === null || revoked.has(name) ? undefined : user(name)
+    return name === undefined || revoked.has(session!) ? undefined : user(name)
   }
   const api = gateway(system, doors, { identify, feedLifetime: 2_000 })
   const open = createServer(api.node).on('upgrade', api.upgrade)
@@ -73,7 +77,7 @@ async function openWorld(system: System, plan: Plan) {
   await Promise.all(servers.map(server => once(server, 'listening')))
   const [port, lockedPort] = servers.map(server => (server.address() as AddressInfo).port) as [number, number]
   const close = (): void => servers.forEach(server => server.close().closeAllConnections())
-  return { system, lobby, desks, safe, revoked, identified, api, port, lockedPort, close }
+  return { system, lobby, desks, safe, diary, revoked, identified, api, port, lockedPort, close }
 }
 type World = Awaited<ReturnType<typeof openWorld>>
 
@@ -83,9 +87,19 @@ export async function searchNetwork(seed: number, dataDir: string): Promise<stri
   const system = await createSystem({ threads: plan.threads, dataDir })
   const faults: string[] = []
   system.on('fault', ({ error }) => faults.push(`actor: ${String(error)}`))
-  system.on('log', ({ text }) => faults.push(`log: ${text}`))
+  system.on('log', ({ text }) => text.endsWith('its session has ended') || faults.push(`log: ${text}`))
   const world = await openWorld(system, plan)
-  const activities = Object.entries({ events, answers, calls, uploads, streams, dismissals, strangers })
+  const activities = Object.entries({
+    events,
+    answers,
+    calls,
+    uploads,
+    streams,
+    dismissals,
+    sessions,
+    queries,
+    strangers,
+  })
   await Promise.all(
     activities.map(async ([name, activity], index) => {
       const port = activity === strangers ? world.lockedPort : world.port
@@ -291,6 +305,41 @@ async function dismissals(run: Run): Promise<void> {
     if (error !== undefined) run.fail(`${name} has failed for another user, with ${error.code}`)
   const writers = await run.safe.ask.ran()
   if (!isDeepStrictEqual(writers, ['gus'])) run.fail(`the writes of ${writers.join(' and ')} have run`)
+}
+
+/** One user has two sessions, each with a stream and a confirmed tell, when one of them is revoked. */
+async function sessions(run: Run): Promise<void> {
+  const pages = [run.pageOf('hal/phone'), run.pageOf('hal/laptop')] as const
+  run.stopCutting()
+  await Promise.all(pages.map(page => follow(run, page)))
+  const [phone, laptop] = [pages[0].diary, pages[1].diary]
+  const patient = { deadline: SETTLE_TIMEOUT_MS }
+  const release = run.system.channel<never>()
+  await run.diary.ask.holdTicks(release.receiver)
+  const streams = await Promise.all([phone, laptop].map(diary => diary.with(patient).ask.ticks(TICKS)))
+  run.diary.tell.block(release.receiver)
+  for (const [name, diary] of Object.entries({ phone, laptop })) {
+    diary.with(patient).tell.note(name)
+    await outcomeOf(diary.with({ deadline: 1 }).ask.note('unsent')) // waits for the tell, and then expires unsent
+  }
+  run.revoked.add('hal/phone')
+  run.api.dismiss(user, name => name === 'hal')
+  release.close()
+  const notes = await run.diary.ask.ran()
+  if (!isDeepStrictEqual(notes, ['laptop'])) run.fail(`the tells of ${notes.join(' and ') || 'nobody'} have run`)
+  const [lost, kept] = await Promise.all(streams.map(stream => outcomeOf(Array.fromAsync(stream))))
+  if (lost!.error === undefined) run.fail('the stream of a revoked session has gone on')
+  if (kept!.error !== undefined) run.fail(`the stream of a valid session has ended with ${kept!.error.message}`)
+  else if (!isDeepStrictEqual(kept!.value, [...Array(TICKS).keys()])) run.fail('a valid session has got wrong values')
+}
+
+async function queries(run: Run): Promise<void> {
+  run.stopCutting()
+  const find = (query: string): Promise<Response> => fetch(`${run.link.url}/room/find?${query}`)
+  const list = await (await find('name=a&tags=b&tags=c')).text()
+  if (list !== '{"name":"a","tags":["b","c"]}') run.fail(`a list was read as ${list}`)
+  const repeated = await find('name=a&name=b&tags=c')
+  if (repeated.status !== 422) run.fail(`a repeated name was read as ${await repeated.text()}`)
 }
 
 /** Checks that nothing passes a server whose login refuses everybody. */

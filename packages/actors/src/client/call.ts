@@ -13,7 +13,7 @@ import { eventsOf } from './event-stream.ts'
 import { type CallError, cutOff, failure, failureOf } from './failure.ts'
 import type { Ran } from './refusal.ts'
 import { type Requests, STREAMED } from './requests.ts'
-import { NOT_RUN } from './socket-calls.ts'
+import { NOT_RUN, type OnPause } from './socket-calls.ts'
 import { fromJson, toJson } from './value.ts'
 import { backoffMs } from './backoff.ts'
 
@@ -62,11 +62,11 @@ export async function call(
   const waitMs = (): number => deadline.remainingMs + (typeof body === 'string' ? 0 : deadline.sendMs)
   const ended = signal ? AbortSignal.any([controller.signal, signal]) : controller.signal
   const key = encodeURIComponent(idempotencyKey || newId())
-  const headers = (): Record<string, string> => ({ 'idempotency-key': key, prefer: `wait=${waitMs() / 1_000}` })
+  const headers = (): Record<string, string> => headersOf(key, waitMs())
+  const onPause: OnPause = ticket => resume(requests, path, ticket as string, ended)
   const target = query ? path + (path.includes('?') ? '&' : '?') + query : path
   let ran: Ran = 'no'
-  const date = Date.now() // `performance.now()` may stop while the machine sleeps
-  const age = (): number => Math.ceil(Math.max(performance.now() - startedAt, Date.now() - date)) + 1
+  const age = stopwatchFrom(startedAt)
   try {
     for (let tries = 0; ; tries++) {
       if (deadline.remainingMs <= 0) controller.abort()
@@ -76,7 +76,7 @@ export async function call(
       try {
         if (tries === 0 && typeof body === 'string' && requests.socketCalls?.()) {
           ran = 'unknown'
-          const reply = await requests.callBySocket(target, body, headers(), ended, deadline)
+          const reply = await requests.callBySocket(target, body, headers(), ended, deadline, onPause)
           if (reply !== NOT_RUN) return reply
           ran = 'no'
           ended.throwIfAborted()
@@ -87,7 +87,7 @@ export async function call(
         ran = 'unknown'
         const all = { 'content-type': type, ...headers(), ...retryHeaders }
         const init = { method: 'POST', body, headers: all, signal: ended, ...STREAMED }
-        return await replyOf(await deadline.whileSending(() => requests.send(target, init)), ended, deadline)
+        return await replyOf(await deadline.whileSending(() => requests.send(target, init)), ended, deadline, onPause)
       } catch (thrown) {
         const error = thrown as CallError
         const pause = retryDelayOf(error, tries, Math.random())
@@ -96,7 +96,7 @@ export async function call(
           // the error describes only the last attempt: an earlier one may have run, or none may have been sent
           throw error.status === undefined || error.ran === 'yes' ? error : Object.assign(error, { ran })
         }
-        await new Promise(resolve => setTimeout(resolve, pause))
+        await sleep(pause)
       }
     }
   } catch (error) {
@@ -108,6 +108,30 @@ export async function call(
   }
 }
 
+function headersOf(key: string, waitMs: number): Record<string, string> {
+  return { 'idempotency-key': key, prefer: `wait=${waitMs / 1_000}, resumable` }
+}
+/** Returns a function that gives at least the ms since `startedAt`. */
+function stopwatchFrom(startedAt: number): () => number {
+  const date = Date.now() // `performance.now()` may stop while the machine sleeps
+  return () => Math.ceil(Math.max(performance.now() - startedAt, Date.now() - date)) + 1
+}
+
+/** Authenticates again for a streamed reply that `api.dismiss` has paused. Resolves with whether it goes on. */
+async function resume(requests: Requests, path: string, ticket: string, signal: AbortSignal): Promise<boolean> {
+  for (let tries = 0; ; tries++) {
+    try {
+      return (await requests.send(path, { headers: { prefer: `resume=${ticket}` }, signal })).status === 204
+    } catch (error) {
+      const pause = retryDelayOf(error as CallError, tries, Math.random())
+      if (pause === undefined || tries === MAX_RESUME_RETRIES) return false
+      await sleep(pause)
+    }
+  }
+}
+const MAX_RESUME_RETRIES = 8
+
+const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms))
 const sizeOf = (body: CallBody[0]): number => (body instanceof Blob ? body.size : (body as string | Uint8Array).length)
 
 /** Returns the ms to wait before retrying a failed call, or undefined if it must not be retried. `jitter` is 0 to 1. */
@@ -126,11 +150,16 @@ export function retryDelayOf(error: CallError, tries: number, jitter: number): n
 const BASE_RETRY_DELAY_MS = 50
 
 /** Decodes the reply in a response. `signal` is the signal of the request. */
-async function replyOf(response: Response, signal: AbortSignal, deadline: Deadline): Promise<unknown> {
+async function replyOf(
+  response: Response,
+  signal: AbortSignal,
+  deadline: Deadline,
+  onPause: OnPause,
+): Promise<unknown> {
   const type = response.headers.get('content-type')
   try {
     if (type === 'text/event-stream') {
-      const values = valuesOf(response, signal, deadline.controller)
+      const values = valuesOf(response, signal, deadline.controller, onPause)
       await values.next() // start the generator, or an early `return` would skip its `finally`
       return values
     }
@@ -160,7 +189,12 @@ async function bytesOf({ body }: Response, deadline: Deadline): Promise<Uint8Arr
 }
 
 /** Yields one placeholder, then the values of a streamed reply. Leaving the loop, or aborting, ends the request. */
-async function* valuesOf(response: Response, signal: AbortSignal, request: AbortController): AsyncGenerator {
+async function* valuesOf(
+  response: Response,
+  signal: AbortSignal,
+  request: AbortController,
+  onPause: OnPause,
+): AsyncGenerator {
   try {
     yield
     for await (const { event, data } of eventsOf(response)) {
@@ -168,7 +202,8 @@ async function* valuesOf(response: Response, signal: AbortSignal, request: Abort
       if (event === 'end') return
       const value = fromJson(data!)
       if (event === 'problem') throw failureOf(value as Problem)
-      yield value
+      if (event !== 'pause') yield value
+      else if (!(await onPause(value))) break
     }
     throw signal.aborted ? failure('aborted', 'the reply was aborted', 'yes') : cutOff()
   } finally {

@@ -10,7 +10,7 @@
 import type { Deadline } from './deadline.ts'
 import type { FeedState, Problem } from './door-types.ts'
 import { type CallError, cutOff, failure, failureOf } from './failure.ts'
-import { NOT_RUN, type SocketCalls } from './socket-calls.ts'
+import { NOT_RUN, type OnPause, type SocketCalls } from './socket-calls.ts'
 import { fromJson } from './value.ts'
 
 /** Options of a client. */
@@ -183,6 +183,7 @@ export class Requests {
     callHeaders: object,
     signal: AbortSignal,
     deadline: Deadline,
+    onPause: OnPause,
   ): Promise<unknown> {
     const customHeaders = await this.headers()
     const calls = this.socketCalls?.()
@@ -191,7 +192,7 @@ export class Requests {
     const headers = { ...callHeaders, ...session, ...customHeaders }
     const caller = this.#caller === 'refused' ? undefined : this.#caller
     deadline.receivedAt = () => calls.partAt
-    return deadline.whileSending(() => calls.call({ path, headers, caller }, args, signal, onSession))
+    return deadline.whileSending(() => calls.call({ path, headers, caller }, args, signal, onSession, onPause))
   }
 
   /** Returns the session header of a request, and the function that records the token of its response. */

@@ -11,6 +11,9 @@ export const NOT_RUN: unique symbol = Symbol()
 /** The reason with which a gateway closes a WebSocket on which it has answered every call that it ran. */
 export const ALL_ANSWERED = 'all answered'
 
+/** Takes the ticket of a streamed reply that the gateway has paused, and resolves with whether the reply goes on. */
+export type OnPause = (ticket: unknown) => Promise<boolean>
+
 const STREAM_CREDIT = 64
 /** Further calls use HTTP. A gateway allows 1,000 feeds and calls on a WebSocket. */
 const MAX_CALLS = 500
@@ -49,12 +52,18 @@ export class SocketCalls {
   }
 
   /** Resolves with the reply or NOT_RUN. `args` is JSON, and `onSession` gets the reply's session token. */
-  async call(fields: object, args: string, signal: AbortSignal, onSession: (token: string) => void): Promise<unknown> {
+  async call(
+    fields: object,
+    args: string,
+    signal: AbortSignal,
+    onSession: (token: string) => void,
+    onPause: OnPause,
+  ): Promise<unknown> {
     const of = --this.#lastNumber
     const text = `{"args":${args},${JSON.stringify({ of, credit: STREAM_CREDIT, ...fields }).slice(1)}`
     const fits = text.length * MAX_BYTES_PER_CHAR <= this.#maxBytes && this.#open.size < MAX_CALLS
     if (!fits || this.#isSuspect || signal.aborted || !this.#send(text)) return NOT_RUN
-    const next = this.#listen(of, signal)
+    const next = this.#listen(of, signal, onPause)
     const { event, data, session } = await next()
     signal.throwIfAborted()
     if (session !== undefined) onSession(session)
@@ -67,7 +76,7 @@ export class SocketCalls {
   }
 
   /** Opens a call, and returns the function that takes its next message. */
-  #listen(of: number, signal: AbortSignal): () => Promise<CallMessage> {
+  #listen(of: number, signal: AbortSignal, onPause: OnPause): () => Promise<CallMessage> {
     const queue: CallMessage[] = []
     let wake: (() => void) | undefined
     const abort = (): void => {
@@ -76,6 +85,8 @@ export class SocketCalls {
     }
     signal.addEventListener('abort', abort)
     this.#open.set(of, message => {
+      // a pause overtakes the queue, as the gateway does not wait for a slow reader to get there
+      if (message.event === 'pause') return void onPause(message.data).then(goesOn => goesOn || this.#cancel(of))
       queue.push(message)
       wake?.()
       if (message.event === undefined || message.event === 'stream') return

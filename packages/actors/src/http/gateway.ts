@@ -20,9 +20,10 @@ import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gatew
 import { answerCheck } from '../system/health/health-checks.ts'
 import type { System } from '../system/system.ts'
 import { Admission } from './access/admission.ts'
-import { type CallerTest, dismissed } from './access/dismissals.ts'
+import type { CallerTest } from './access/dismissals.ts'
 import { answerFrom, discardBody, type HttpAnswer, responseOf, writeAnswer } from './answer.ts'
 import { Calls } from './calls/calls.ts'
+import { CLOSE_TIMEOUT_MS, OpenReplies, ticketOf } from './calls/open-replies.ts'
 import { clientScript } from './client-script.ts'
 import { type OpenDoor, openDoor } from './door.ts'
 import { IdentifyRefusal, type AuthorizedRequest } from './access/access-control.ts'
@@ -30,7 +31,7 @@ import { ALL_FEEDS, type FeedDeps, FeedRoutes } from './feeds/feed-routes.ts'
 import { GatewayFeeds } from './feeds/gateway-feeds.ts'
 import { checkOptions, type GatewayOptions } from './gateway-options.ts'
 import { Guests, guests } from './guests.ts'
-import { type Incoming, NodeIncoming, nodeRequestIn, WebIncoming } from './incoming.ts'
+import { type Incoming, NodeIncoming, WebIncoming } from './incoming.ts'
 import { Limiter } from './access/limits.ts'
 import { MiddlewareChecks } from './access/middleware.ts'
 import { MountedServers } from './mounted-servers.ts'
@@ -40,6 +41,7 @@ import { closingDown, Denied, notFound, problemAnswer, problemOf } from './probl
 import { Sockets } from './feeds/sockets.ts'
 import { ReplyStream, STREAM_HEADERS } from './calls/streamed-reply.ts'
 import { closeIfBodyPending, isBodyPending } from './calls/unread-body.ts'
+import { WaitingTells } from './calls/waiting-tells.ts'
 import { SocketUpgrades } from './feeds/upgrades.ts'
 import { jsonOf } from './values.ts'
 
@@ -61,9 +63,9 @@ export interface Gateway<Doors> {
    */
   openapi(): object
   /**
-   * Ends the feeds, streamed replies and waiting calls that these callers have at this gateway, of all actors:
-   * `api.dismiss(user, u => u.id === id)`. Their clients reconnect, and `identify` decides again. Call it after you
-   * have revoked a session.
+   * Makes these callers authenticate again at this gateway: `api.dismiss(user, u => u.id === id)`. A session that fails
+   * loses its feeds, streamed replies, and the calls and tells that wait in a mailbox. Call it after you have revoked
+   * a session.
    */
   dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): void
   /**
@@ -94,7 +96,6 @@ const CLIENT_PATH = 'client.js'
 const OPENAPI_PATH = 'openapi.json'
 /** The start of the paths `health.ready` and `health.alive`. */
 const HEALTH_PREFIX = 'health.'
-const CLOSE_TIMEOUT_MS = 10_000
 const CLOSE_POLL_MS = 10
 
 export class OpenGateway implements ObservedGateway {
@@ -112,6 +113,7 @@ export class OpenGateway implements ObservedGateway {
   readonly #feedRoutes: FeedRoutes
   readonly #sockets: Sockets
   readonly #calls: Calls
+  readonly #replies: OpenReplies
   readonly #middleware = new MiddlewareChecks(text => this.#log('warn', text, undefined))
   readonly #mounts = new MountedServers(() => this.#endStreams())
   /** The number of requests that have no response yet. */
@@ -133,7 +135,14 @@ export class OpenGateway implements ObservedGateway {
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(name, door)]))
     this.#limiter = new Limiter(options.limits ?? {})
     this.#admission = new Admission(this.#doors, options, this.#limiter, error => this.#warn(error))
-    this.#calls = new Calls(system, this.#limiter, error => this.#problem(error))
+    const tells = new WaitingTells({
+      admission: this.#admission,
+      middleware: this.#middleware,
+      isOwnServer: server => this.servers.has(server),
+      report: text => this.#log('info', text, undefined),
+    })
+    this.#calls = new Calls(system, this.#limiter, tells, error => this.#problem(error))
+    this.#replies = new OpenReplies(this.#limiter)
     const problemJson = (error: unknown): string => jsonOf(this.#problem(error), 'problem')
     this.#feeds = new GatewayFeeds(this.#core.feeds, this.#limiter, problemJson, options.feedLifetime)
     const deps: FeedDeps = {
@@ -159,9 +168,10 @@ export class OpenGateway implements ObservedGateway {
   }
 
   readonly fetch = async (request: Request, context?: unknown): Promise<Response> => {
-    const [incoming, nodeRequest] = [new WebIncoming(request, context), nodeRequestIn(context)]
+    const incoming = new WebIncoming(request, context)
+    const nodeRequest = incoming.carrier
     const socket = nodeRequest?.socket
-    const answer = await this.#respondVia(nodeRequest, incoming)
+    const answer = await this.#respondVia(incoming)
     if (socket) closeIfBodyPending(nodeRequest, socket, answer)
     // a server discards an unread body, but not the rest of a partly read one
     else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
@@ -170,7 +180,7 @@ export class OpenGateway implements ObservedGateway {
     return responseOf({ ...answer, body: undefined }, request.signal)
   }
   readonly node = (request: IncomingMessage, response: ServerResponse): void => {
-    this.#respondVia(request, new NodeIncoming(request, response)).then(
+    this.#respondVia(new NodeIncoming(request, response)).then(
       answer => writeAnswer(answer, response),
       () => response.destroy(),
     )
@@ -218,10 +228,9 @@ export class OpenGateway implements ObservedGateway {
   answer(incoming: Incoming): Promise<HttpAnswer> {
     return this.#respond(incoming, false, error => Promise.reject(error))
   }
-  /**
-   * Answers a request. `request`, if given, shows which node:http server has delivered it, and whether that is closing.
-   */
-  async #respondVia(request: IncomingMessage | undefined, incoming: Incoming): Promise<HttpAnswer> {
+  /** Answers a request. Its carrier shows which node:http server has delivered it, and whether that is closing. */
+  async #respondVia(incoming: Incoming): Promise<HttpAnswer> {
+    const request = incoming.carrier
     if (request === undefined) return await this.#respond(incoming, false)
     const answer = await this.#respond(incoming, this.#mounts.isClosing(request))
     if (isBodyPending(request)) await nextTurn() // a short body has arrived by then, so its connection can be reused
@@ -323,12 +332,7 @@ export class OpenGateway implements ObservedGateway {
     if (request.limitKey === undefined && incoming.isLocal !== true) this.#warnOfNoAddress()
     try {
       const answer = await this.#dispatch(incoming, request)
-      if (!(answer.body instanceof ReplyStream)) return answer
-      if (request.dismissals.names(request.who)) {
-        answer.body.leave()
-        throw dismissed(!request.handler!.isRead)
-      }
-      this.#feeds.addReply(answer.body, request, incoming.isLocal === true)
+      if (answer.body instanceof ReplyStream) this.#replies.add(answer.body, incoming, request)
       return answer
     } finally {
       request.dismissals.close()
@@ -356,6 +360,11 @@ export class OpenGateway implements ObservedGateway {
     const { method } = incoming
     const { handler } = request
     const isGet = method === 'GET' || method === 'HEAD'
+    const ticket = isGet ? ticketOf(incoming) : undefined
+    if (ticket !== undefined) {
+      this.#replies.resume(ticket, request)
+      return { status: 204, headers: { 'cache-control': 'no-store' } }
+    }
     if (isGet ? handler?.isRead === false : method !== 'POST' || handler === undefined) {
       const allow = handler === undefined ? 'GET, HEAD' : handler.isRead ? 'GET, HEAD, POST' : 'POST'
       throw new Denied(405, 'method-not-allowed', `use ${handler === undefined ? 'GET' : 'POST'} here`, { allow })
@@ -384,6 +393,7 @@ export class OpenGateway implements ObservedGateway {
     const isNamed: CallerTest = caller => caller['~identity'] === kind['~kind'] && test(caller.who as Who)
     this.#admission.dismissals.add(isNamed)
     this.#feeds.dismiss(isNamed)
+    this.#replies.dismiss(isNamed)
     this.#calls.dismiss(isNamed)
   }
 
@@ -402,6 +412,7 @@ export class OpenGateway implements ObservedGateway {
   }
   #endStreams(): void {
     this.#feeds.close()
+    this.#replies.close()
     this[guests].endStreams()
   }
   #isClosing(request: IncomingMessage): boolean {

@@ -19,6 +19,8 @@ export interface Incoming {
   readonly isLocal?: boolean | undefined
   /** True if the request came over a WebSocket or NATS. There, JSON is always the arguments, and never a file. */
   readonly isMessage?: boolean
+  /** The request of node:http that has brought this one, if it is known. */
+  readonly carrier?: IncomingMessage | undefined
   /** A hash of the caller's identity, by which a client notices a login. Set once `identify` has returned. */
   callerTag?: string
   /** If it is set, a caller with another hash is refused. */
@@ -62,6 +64,9 @@ export class NodeIncoming implements Incoming {
     const url = (from as { originalUrl?: string }).originalUrl ?? from.url ?? '/'
     this.target = url.startsWith('/') ? url : `/${url.replace(ABSOLUTE_FORM, '')}`
   }
+  get carrier(): IncomingMessage {
+    return this.#request
+  }
   get address(): string | undefined {
     return this.#request.socket.remoteAddress
   }
@@ -93,8 +98,9 @@ export class NodeIncoming implements Incoming {
   signal(): AbortSignal {
     const disconnected = new AbortController()
     const to = this.#response
-    if (to?.destroyed === true) disconnected.abort()
-    else to?.once('close', () => to.writableFinished || disconnected.abort())
+    const onClose = (): void => void (to!.writableFinished || disconnected.abort())
+    if (to?.destroyed === true) onClose()
+    else to?.once('close', onClose)
     return disconnected.signal
   }
   request(): Request {
@@ -156,6 +162,7 @@ export class WebIncoming implements Incoming {
   readonly target: string
   readonly address: string | undefined
   readonly isLocal: boolean
+  readonly carrier: IncomingMessage | undefined
   /** True if the gateway has started to read the body, and has not reached its end. */
   isPartlyRead = false
 
@@ -166,6 +173,7 @@ export class WebIncoming implements Incoming {
     const { url } = request
     this.target = url.slice(url.indexOf('/', url.indexOf('//') + 2))
     this.address = peerAddress(request, context)
+    this.carrier = (context as FrameworkContext | undefined)?.incoming
     this.isLocal = (context as FrameworkContext | undefined)?.isLocal === true
   }
   get body(): AsyncIterable<Uint8Array> | undefined {
@@ -211,9 +219,6 @@ interface FrameworkContext extends BunServer {
   readonly server?: BunServer
   readonly isLocal?: boolean
 }
-/** Returns the node:http request behind a Request, if the framework passes it on. */
-export const nodeRequestIn = (context: unknown): IncomingMessage | undefined =>
-  (context as FrameworkContext | undefined)?.incoming
 function peerAddress(request: Request, context: unknown): string | undefined {
   const framework = Object(context) as FrameworkContext
   const { incoming, remoteAddr, server = framework } = framework
@@ -249,6 +254,9 @@ export class InnerIncoming implements Incoming {
   }
   get address(): string | undefined {
     return this.#outer.address
+  }
+  get carrier(): IncomingMessage | undefined {
+    return this.#outer.carrier
   }
   get isLocal(): boolean | undefined {
     return this.#outer.isLocal

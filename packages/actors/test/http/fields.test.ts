@@ -10,6 +10,20 @@ const Fields = z.object({
   tags: z.array(z.string()).optional(),
   either: z.union([z.string(), z.array(z.string())]).optional(),
   box: z.stringbool().optional(),
+  text: z.coerce.string().toUpperCase().optional(),
+  flag: z.coerce.boolean().optional(),
+  split: z.coerce
+    .string()
+    .transform(text => text.split(','))
+    .optional(),
+  joined: z
+    .array(z.string())
+    .transform(all => all.join())
+    .optional(),
+  count: z
+    .union([z.string(), z.array(z.string())])
+    .transform(all => [all].flat().length)
+    .optional(),
   lenient: z.preprocess(value => value === '1', z.boolean()).optional(),
 })
 export const echo = behavior(import.meta, {
@@ -18,16 +32,20 @@ export const echo = behavior(import.meta, {
   handlers: {
     find: takes(Fields, (_ctx, fields) => fields),
     other: takes(v.object({ tags: v.array(v.string()), box: v.string() }), (_ctx, fields) => fields),
+    renamed: takes(
+      z.object({ q: z.coerce.string() }).transform(({ q }) => ({ query: q })),
+      (_ctx, fields) => fields,
+    ),
     put: takes([bytes(100), Fields], (_ctx, _file, fields) => fields),
     add: takes([chunks(1_000_000), Fields], async (_ctx, parts, fields) => (await Array.fromAsync(parts), fields)),
   },
-  options: { find: { readonly: true }, other: { readonly: true } },
+  options: { find: { readonly: true }, other: { readonly: true }, renamed: { readonly: true } },
 })
 
 async function open() {
   const system = await createSystem({ threads: 0 })
   onTestFinished(() => system.close())
-  const options = { reads: ['find', 'other'], calls: ['put', 'add'], allow: anyone } as const
+  const options = { reads: ['find', 'other', 'renamed'], calls: ['put', 'add'], allow: anyone } as const
   const api = gateway(system, { it: door(await system.spawn(echo), options) })
   return async (path: string, init?: RequestInit): Promise<unknown> => {
     const response = await api.fetch(new Request(`http://localhost/it/${path}`, init))
@@ -54,6 +72,13 @@ describe.each(['find', 'put', 'add'])('%s', handler => {
     ['tags=a&lenient=0&lenient=1', { tags: ['a'], lenient: true }],
     ['title=ab&title=ab&unknown=1&unknown=2', { title: 'ab' }],
     ['title=ab&title=cd', expect.stringMatching(/^422 .*title/)],
+    ['text=a&text=b', expect.stringMatching(/^422 .*text: .*repeated/)],
+    ['joined=a&joined=b&text=a&text=b', expect.stringMatching(/^422 [^;]*text: [^;]*$/)],
+    ['text=a,b', { text: 'A,B' }],
+    ['text=a&text=a', { text: 'A' }],
+    ['text=0&text=1', { text: '1' }],
+    ['flag=a&flag=b&split=a&split=b', { flag: true, split: ['a', 'b'] }],
+    ['joined=a&joined=b&count=a&count=b', { joined: 'a,b', count: 2 }],
     ['title=a', expect.stringMatching(/^422 .*title: Too small/)],
   ] as const)('takes %s as its schema says, and drops no value', async (query, expected) => {
     const call = await open()
@@ -66,6 +91,12 @@ test('a schema of valibot gets its lists too, and two args in a query are refuse
   const call = await open()
   expect(await call('other?tags=a&box=&box=on')).toEqual({ tags: ['a'], box: 'on' })
   expect(await call('find?args={}&args=[]')).toMatch(/^400/)
+})
+
+test('a repeated name is not joined if the schema renames its field', async () => {
+  const call = await open()
+  expect(await call('renamed?q=a&q=b')).toMatch(/^422 .*q: .*repeated/)
+  expect(await call('renamed?q=a&other=1&other=2')).toEqual({ query: 'a' })
 })
 
 test.each([

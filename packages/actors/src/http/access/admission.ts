@@ -8,6 +8,7 @@
 import { hash } from 'node:crypto'
 import type { Identity } from '../../api/identity.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import { isPromise } from '../../core/turns/turn.ts'
 import { ActorQuota } from './actor-quota.ts'
 import { callerAddress, networkOf } from './address.ts'
 import { Dismissals, DismissalWatch } from './dismissals.ts'
@@ -112,14 +113,9 @@ export class Admission {
     if (identify === undefined) return ANONYMOUS
     const request = incoming.request()
     const dismissals = this.dismissals.watch()
-    const address = (): string | undefined => this.addressOf(incoming)
     let who: Identity | Response | undefined
     try {
-      who = await identify(request, {
-        get address() {
-          return address()
-        },
-      })
+      who = await identify(request, this.#peerOf(incoming))
       // the application may return one Response for all callers, and a body can be read only once
       if (who instanceof Response) who = who.clone()
     } catch (error) {
@@ -165,6 +161,27 @@ export class Admission {
       }
     } catch (error) {
       throw notRun(error)
+    }
+  }
+
+  /**
+   * Returns whether `identify` still finds the caller of an admitted request, and the door still allows it. Synchronous
+   * if `identify` is. Throws or rejects if either throws.
+   */
+  passesAgain(incoming: Incoming, { who }: AuthorizedRequest): boolean | Promise<boolean> {
+    const judge = (found: Identity | Response | undefined): boolean =>
+      !(found instanceof Response) &&
+      keyOf([found]) === keyOf([who]) &&
+      resolveRoute(this.#doors, this.pathOf(incoming)[0], who) !== undefined
+    const found = this.#options.identify!(incoming.request(), this.#peerOf(incoming))
+    return isPromise(found) ? Promise.resolve(found).then(judge) : judge(found)
+  }
+  #peerOf(incoming: Incoming): { readonly address: string | undefined } {
+    const address = (): string | undefined => this.addressOf(incoming)
+    return {
+      get address() {
+        return address()
+      },
     }
   }
 

@@ -60,26 +60,47 @@ export class MiddlewareChecks {
     more?: IncomingHttpHeaders,
     callTarget?: string,
   ): Promise<Passed> {
+    const method = callTarget === undefined ? 'GET' : 'POST'
+    const outcome = await this.#send(server, upgrade, { ...upgrade.headers, ...more }, callTarget)
+    if (typeof outcome === 'number' && isLoginRefusal(outcome)) throw refusalOf(outcome)
+    const isFirst = !this.#knownMethods.has(method)
+    this.#knownMethods.add(method)
+    if (typeof outcome !== 'number') return outcome
+    if (isFirst) {
+      const refused = callTarget === undefined ? 'a WebSocket' : 'a call on a WebSocket'
+      this.#warn(
+        `${refused} was refused, as the server's request handlers answered ${method} ${callTarget ?? upgrade.url} with ` +
+          `${outcome}. Unless that is your login, let them pass this request to api.node or api.fetch (reported once)`,
+      )
+    }
+    throw refusalOf(outcome)
+  }
+  /** Passes a call of `target` once more, with the headers that `carrier` had before any middleware. Rejects with Denied. */
+  async passAgain(server: Server, carrier: IncomingMessage, target: string): Promise<Incoming> {
+    const { rawHeaders } = carrier
+    const headers = new Headers()
+    for (let at = 0; at < rawHeaders.length; at += 2)
+      if (!rawHeaders[at]!.startsWith(':')) headers.append(rawHeaders[at]!, rawHeaders[at + 1]!)
+    headers.set('host', headers.get('host') ?? String(carrier.headers[':authority']))
+    const outcome = await this.#send(server, carrier, Object.fromEntries(headers), target)
+    if (typeof outcome === 'number') throw refusalOf(outcome)
+    return outcome.incoming
+  }
+  /** Resolves with the copy if it has passed, and otherwise with the status of its response. */
+  async #send(
+    server: Server,
+    original: IncomingMessage,
+    headers: IncomingHttpHeaders,
+    callTarget: string | undefined,
+  ): Promise<Passed | number> {
     const id = randomUUID()
-    const request = copyOf(upgrade, { ...upgrade.headers, ...more, [CHECK_HEADER]: id }, callTarget)
-    const { method = '', url } = request // middleware may change them
     this.#running.set(id, undefined)
-    const response = await dispatch(server, request).catch(() => undefined)
+    const copy = copyOf(original, { ...headers, [CHECK_HEADER]: id }, callTarget)
+    const response = await dispatch(server, copy).catch(() => undefined)
     const incoming = this.#running.get(id)
     this.#running.delete(id)
-    if (response === undefined || incoming === undefined || response.statusCode >= 300) {
-      const status = response?.statusCode ?? 503
-      if (!isLoginRefusal(status) && !this.#knownMethods.has(method)) {
-        this.#knownMethods.add(method)
-        const refused = callTarget === undefined ? 'a WebSocket' : 'a call on a WebSocket'
-        this.#warn(
-          `${refused} was refused, as the server's request handlers answered ${method} ${url} with ${status}. Unless ` +
-            'that is your login, let them pass this request to api.node or api.fetch (reported once)',
-        )
-      }
-      throw refusalOf(status)
-    }
-    this.#knownMethods.add(method)
+    if (response === undefined || incoming === undefined || response.statusCode >= 300)
+      return response?.statusCode ?? 503
     return { incoming, cookies: [response.getHeader('set-cookie') ?? []].flat().map(String) }
   }
 

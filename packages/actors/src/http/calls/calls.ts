@@ -28,6 +28,7 @@ import { RunningCall } from './running-call.ts'
 import { deliver } from './tell.ts'
 import type { GatewayThread } from '../thread.ts'
 import { jsonOf, keyOf } from '../values.ts'
+import type { WaitingTells } from './waiting-tells.ts'
 
 /**
  * The longest session token (the state version that a caller has seen, for monotonic reads) that a response carries. A
@@ -47,15 +48,17 @@ export class Calls {
   readonly #idempotency: Idempotency
   readonly #keys: CallKeys
   readonly #hangUps: HangUps
+  readonly #tells: WaitingTells
   /** The calls of identified callers that actors have yet to answer. */
   readonly #running = new Set<RunningCall>()
 
   /** `problem` converts an error into the document that a caller may see. */
-  constructor(system: System, limiter: Limiter, problem: (error: unknown) => Problem) {
+  constructor(system: System, limiter: Limiter, tells: WaitingTells, problem: (error: unknown) => Problem) {
     const { core } = receiver(system)
     this.#system = system
     this.#core = core
     this.#limiter = limiter
+    this.#tells = tells
     this.#problem = problem
     this.#idempotency = new Idempotency(limiter.limits.idempotencyKeys, () => core.platform.now())
     this.#hangUps = new HangUps(core)
@@ -70,6 +73,7 @@ export class Calls {
   }
   dismiss(test: CallerTest): void {
     for (const call of this.#running) if (!call.isDismissed && test(call.request.who!)) call.dismiss()
+    this.#tells.dismiss(test)
   }
 
   #read(incoming: Incoming, { query, handler }: AuthorizedRequest, needsDigest: boolean): Promise<CallInput> {
@@ -138,9 +142,9 @@ export class Calls {
       if (request.dismissals.names(who)) throw dismissed(false)
       if (running !== undefined) this.#running.add(running)
       if (query?.has('tell') === true) {
-        await inTrace(this.#system, trace, () =>
-          deliver(this.#core, request, { args, key, upload: upload?.done, timeoutMs: deadline, onAsk: running?.onAsk }),
-        )
+        const onSent = (reply: Promise<unknown>): void => running && this.#tells.add(running, incoming, reply)
+        const tell = { args, key, upload: upload?.done, timeoutMs: deadline, onAsk: running?.onAsk, onSent }
+        await inTrace(this.#system, trace, () => deliver(this.#core, request, tell))
         if (upload?.failure !== undefined) throw upload.failure
         if (running?.isDismissed === true && upload?.isComplete === false) throw dismissed(false)
         upload?.abandonSoon()

@@ -1,6 +1,7 @@
 // The fields of a form or a query, which may repeat a name. The handler's schema decides which of them are lists.
 //
 // Invariant: no value is dropped, except a duplicate, and the hidden field that stands before a ticked checkbox.
+import { isDeepStrictEqual } from 'node:util'
 import { type Issue, keysOfIssue, type Schema, type Validated } from '../../api/takes.ts'
 import { setField } from '../../core/values/fields.ts'
 
@@ -31,8 +32,9 @@ export class Fields {
   /** Validates repeated names as lists, and others as strings. Where that drops no value, it also tries the other form. */
   async validate(schema: Schema): Promise<Validated<unknown>> {
     const switched = new Set<string>()
-    const run = async (): Promise<Validated<unknown>> =>
-      await schema['~standard'].validate(this.#objectOf((values, name) => values.length > 1 !== switched.has(name)))
+    const input = (): Record<string, unknown> =>
+      this.#objectOf((values, name) => values.length > 1 !== switched.has(name))
+    const run = async (): Promise<Validated<unknown>> => await schema['~standard'].validate(input())
     const first = await run()
     let result = first
     // only a result without issues shows what the schema makes of a list, hence two rounds
@@ -48,11 +50,41 @@ export class Fields {
       if (switched.size === before) break
       result = await run()
     }
-    if (result.issues === undefined || result === first) return result
+    if (result.issues === undefined) return await this.#refuseJoined(schema, input(), result.value)
+    if (result === first) return result
     // a string that fails in both forms is reported as the caller has sent it
     const asSent = new Map(first.issues?.map(issue => [fieldOf(issue), issue]))
     const isSingle = (name = ''): boolean => this.#values.get(name)?.length === 1
     return { issues: result.issues.map(issue => (isSingle(fieldOf(issue)) && asSent.get(fieldOf(issue))) || issue) }
+  }
+
+  /** Refuses the lists that the schema reads as their joined text, as `z.coerce.string()` reads a and b as "a,b". */
+  async #refuseJoined(schema: Schema, input: Record<string, unknown>, value: unknown): Promise<Validated<unknown>> {
+    const isList = (name: string): boolean => Array.isArray(input[name]) && !hasOneMeaning(this.#values.get(name)!)
+    let names = Object.keys(input).filter(name => isList(name) && !isListIn(value, name))
+    const readAs = async (textOf: (values: string[]) => string): Promise<Validated<unknown>> => {
+      const texts = Object.fromEntries(names.map(name => [name, textOf(this.#values.get(name)!)]))
+      return await schema['~standard'].validate({ ...input, ...texts })
+    }
+    if (names.length === 0) return { value }
+    let joined = await readAs(String)
+    if (joined.issues !== undefined) {
+      const takeOnlyLists = new Set(joined.issues.map(fieldOf))
+      names = names.filter(name => !takeOnlyLists.has(name))
+      joined = await readAs(String)
+    }
+    if (joined.issues !== undefined) return { value }
+    // a field that the schema ignores reads the same in every form
+    const last = await readAs(values => values.at(-1)!)
+    const [asJoined, asLast] = [joined.value, last.issues === undefined ? last.value : undefined]
+    const isWholeMisread = isDeepStrictEqual(asJoined, value) && !isDeepStrictEqual(asLast, value)
+    const isKept = (name: string): boolean => Object.hasOwn(Object(value) as object, name)
+    const isSame = (other: unknown, name: string): boolean =>
+      isDeepStrictEqual(fieldIn(other, name), fieldIn(value, name))
+    const kept = names.filter(name => isKept(name) && isSame(asJoined, name) && !isSame(asLast, name))
+    const misread = kept.length === 0 && isWholeMisread ? names : kept
+    const message = 'this takes one value, but the name is repeated'
+    return misread.length === 0 ? { value } : { issues: misread.map(name => ({ message, path: [name] })) }
   }
 }
 
@@ -65,7 +97,8 @@ function fieldOf(issue: Issue): string | undefined {
   const [name = '', part] = keysOfIssue(issue)
   return part === undefined ? name : undefined
 }
+const fieldIn = (output: unknown, name: string): unknown => Reflect.get(Object(output), name)
 function isListIn(output: unknown, name: string): boolean {
-  const value: unknown = Reflect.get(Object(output), name)
+  const value = fieldIn(output, name)
   return Array.isArray(value) || value instanceof Set
 }

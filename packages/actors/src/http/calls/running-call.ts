@@ -7,9 +7,13 @@ import type { AuthorizedRequest } from '../access/access-control.ts'
 import type { GatewayThread } from '../thread.ts'
 import type { Upload } from './upload.ts'
 
+const MAX_MARK_INTERVAL_MS = 60_000
+
 export class RunningCall {
   readonly request: AuthorizedRequest
   isDismissed = false
+  /** True for a tell that is confirmed before its turn. waiting-tells.ts decides whether that is dropped. */
+  isWaitingTell = false
   readonly #core: GatewayThread
   readonly #upload: Upload | undefined
   /** The latest ask. A call is asked again after a lost thread or node. */
@@ -28,9 +32,16 @@ export class RunningCall {
     const ask = this.#ask
     this.isDismissed = true
     this.#upload?.abandon()
-    if (ask === undefined || ask.settled) return
+    if (ask === undefined || ask.settled || this.isWaitingTell) return
     const { isRead, isCancellable } = this.request.handler!
     if (ask.ran === 'no' || isRead || isCancellable) ask.abort(undefined, false)
-    else this.#core.cancellations.dropIfQueued(ask)
+    else this.dropIfQueued()
+  }
+  dropIfQueued(): void {
+    const [core, ask] = [this.#core, this.#ask]
+    if (ask === undefined || ask.settled) return
+    core.cancellations.dropIfQueued(ask)
+    // the threads' marks cover only asks that arrive within `askDeadline`, and an actor may move later than that
+    setTimeout(() => this.dropIfQueued(), Math.min(core.limits.askDeadline / 2, MAX_MARK_INTERVAL_MS)).unref()
   }
 }

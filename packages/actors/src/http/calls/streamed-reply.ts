@@ -5,6 +5,7 @@
 // - However the reply ends, its producer is notified that the reader has left (core/channels/stream.ts).
 // - An idle stream carries heartbeats.
 // - A caller that stops reading loses its connection, because it would block the producer for ever.
+// - A paused stream sends nothing after its `pause` message, and loses no value.
 import type { Receiver } from '../../api/channel.ts'
 import { End } from '../../core/channels/ends.ts'
 import { StreamReader } from '../../core/channels/stream.ts'
@@ -50,6 +51,12 @@ export class ReplyStream implements AsyncIterable<string> {
   #readTimer: NodeJS.Timeout | undefined
   /** True if the caller has yet to take the last message. */
   #isUnread = false
+  /** Set while the caller must authenticate again. `next` clears the notice when it has returned it. */
+  #pause: { notice: FeedMessage | undefined } | undefined
+  #isReceiving = false
+  /** The message that has come from the channel, until `next` returns it. */
+  #received: FeedMessage | undefined
+  #wake: (() => void) | undefined
   /** Called once, when the reply has ended in any way. */
   onEnd: (() => void) | undefined
   /** Called to close the connection of a caller that is cut off. The code that writes to the connection sets it. */
@@ -62,32 +69,60 @@ export class ReplyStream implements AsyncIterable<string> {
   /** Resolves with the next message. Undefined after the last one, or once the caller has left. */
   async next(): Promise<FeedMessage | undefined> {
     this.#isUnread = false
-    const message = await this.#receive()
-    this.#isUnread = message !== undefined
-    if (this.#isUnread) this.#readTimer?.refresh()
-    else this.leave()
+    while (!this.#hasEnded) {
+      const message = this.#take()
+      if (message !== undefined) {
+        this.#isUnread = true
+        this.#readTimer?.refresh()
+        return message
+      }
+      if (this.#pause === undefined && !this.#isReceiving) void this.#receive()
+      await new Promise<void>(resolve => (this.#wake = resolve))
+    }
+    this.leave()
+    return undefined
+  }
+  #take(): FeedMessage | undefined {
+    const message = this.#pause === undefined ? this.#received : this.#pause.notice
+    if (this.#pause !== undefined) this.#pause.notice = undefined
+    else {
+      this.#received = undefined
+      if (message?.event !== undefined) this.#end()
+    }
     return message
   }
-  /** Starts the timer that cuts off a caller who leaves a message unread for READ_TIMEOUT_MS. */
+  /** Holds the values back, and sends the caller the ticket with which it can ask to `resume`. */
+  pause(ticket: string): void {
+    if (this.#pause !== undefined) return
+    this.#pause = { notice: { event: 'pause', data: JSON.stringify(ticket) } }
+    this.#readTimer?.refresh()
+    this.#wake?.()
+  }
+  resume(): void {
+    this.#pause = undefined
+    this.#wake?.()
+  }
+  /** Starts the timer that cuts off a caller who leaves a message unread, or a pause unanswered, for READ_TIMEOUT_MS. */
   watchReader(): void {
-    this.#readTimer = setTimeout(() => this.#isUnread && this.cut(), READ_TIMEOUT_MS).unref()
+    this.#readTimer = setTimeout(
+      () => (this.#isUnread || this.#pause !== undefined) && this.cut(),
+      READ_TIMEOUT_MS,
+    ).unref()
   }
   /** Records that the caller has taken some bytes. */
   noteProgress(): void {
     this.#readTimer?.refresh()
   }
-  async #receive(): Promise<FeedMessage | undefined> {
-    if (this.#hasEnded) return undefined
-    let last: FeedMessage = { event: 'end', data: 'true' }
+  async #receive(): Promise<void> {
+    this.#isReceiving = true
     try {
       const { done, value } = await this.#reader.receive()
-      if (done !== true) return { data: jsonOf(value, 'value') }
+      this.#received = done === true ? { event: 'end', data: 'true' } : { data: jsonOf(value, 'value') }
     } catch (error) {
-      last = { event: 'problem', data: this.#problem(error) }
+      this.#received = { event: 'problem', data: this.#problem(error) }
     }
-    if (this.#hasEnded) return undefined
-    this.#end()
-    return last
+    this.#isReceiving = false
+    this.#wake?.()
   }
   leave(): void {
     clearTimeout(this.#readTimer)
@@ -98,6 +133,7 @@ export class ReplyStream implements AsyncIterable<string> {
     this.#reader.leave()
     this.onEnd?.()
     this.onEnd = undefined
+    this.#wake?.()
   }
   /** Ends the reply without its final message, so that the caller can tell that it is incomplete. */
   cut(): void {

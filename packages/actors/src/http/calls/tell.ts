@@ -32,8 +32,10 @@ export interface Tell {
   /** Settles when a streamed upload has arrived. The request must stay open until then. */
   readonly upload: Promise<void> | undefined
   readonly timeoutMs: number
-  /** Is shown the ask of a tell that is confirmed only by its turn. */
+  /** Is shown the ask that carries the tell. */
   readonly onAsk: AskLimits['~onAsk']
+  /** Gets the reply of that ask, if the tell may be confirmed before its turn. */
+  readonly onSent: (reply: Promise<unknown>) => void
 }
 
 type Methods<Result> = Record<string, (...args: readonly unknown[]) => Result>
@@ -60,10 +62,11 @@ export async function deliver(
     if (key.alias !== undefined && (await hasRunAsAlias(to, name, args, key))) return
     return await to.askCall({ handler: name, args, key }).then(discardReply, rethrowUnlessRan)
   }
-  if (tell.upload === undefined && isCertainToAccept(core, ref))
+  if (tell.upload === undefined && isCertainToAccept(core, ref, who !== undefined))
     return (ref.with({ caller: who }).tell as Methods<void>)[name]!(...args)
-  const to = ref.with({ deadline: MAILBOX_TIMEOUT_MS, caller: who })
+  const to = ref.with({ deadline: MAILBOX_TIMEOUT_MS, caller: who, '~onAsk': tell.onAsk })
   const reply = (to.ask as Methods<Promise<unknown>>)[name]!(...args)
+  tell.onSent(reply)
   let cancelProbe: (() => void) | undefined
   try {
     await new Promise((resolve, reject) => {
@@ -104,10 +107,11 @@ async function confirmArrival(core: GatewayThread, ref: ActorRef, timeoutMs: num
     throw new Expired('the actor has not confirmed the message', { ran: 'unknown' })
   }
 }
-/** Returns true if the actor is on this thread, and nothing can make it reject a message. */
-function isCertainToAccept(core: GatewayThread, ref: ActorRef): boolean {
+/** Returns true if the actor is on this thread, and neither it nor a dismissal can reject a message. */
+function isCertainToAccept(core: GatewayThread, ref: ActorRef, isDismissible: boolean): boolean {
   const cell = ref instanceof RoutedRef || ref.address.cell === undefined ? undefined : core.directory.at(ref.address)
   if (cell?.status !== 'running' || cell.extra?.stop?.drains === true) return false
+  if (isDismissible && (cell.turn !== undefined || cell.extra?.concurrentTurns?.size)) return false
   return !cell.mailbox?.count && !cell.extra?.interleavedQueue?.count
 }
 

@@ -13,7 +13,7 @@
  */
 export interface FeedMessage {
   readonly id?: string
-  readonly event?: 'missed' | 'again' | 'problem' | 'end' | 'reply' | 'stream' | 'cut'
+  readonly event?: 'missed' | 'again' | 'problem' | 'end' | 'reply' | 'stream' | 'pause' | 'cut'
   /** The payload, as JSON text. */
   readonly data?: string | undefined
   /** True for a live answer, which makes the earlier ones of its feed useless. */
@@ -240,7 +240,7 @@ export function* piecesOf(text: string): Generator<[piece: string, isLast: boole
 
 /** Returns true if this message is the last one of its subscription or call. */
 export const isLast = ({ event }: FeedMessage): boolean =>
-  event !== undefined && event !== 'missed' && event !== 'stream'
+  event !== undefined && event !== 'missed' && event !== 'stream' && event !== 'pause'
 
 /** Formats a message as a server-sent event. */
 export function eventText({ id, event, data }: FeedMessage): string {

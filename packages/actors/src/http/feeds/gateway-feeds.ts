@@ -18,15 +18,14 @@ import type { Limiter } from '../access/limits.ts'
 import { REFRESH_DEADLINE_MS, type SendMessage, type StartFeed } from './live-answers.ts'
 import { HEARTBEAT_INTERVAL_MS, isLast, type EventSink } from './event-sink.ts'
 import { Denied } from '../problem.ts'
-import { abandonStream, isReceiver, type ReplyStream } from '../calls/streamed-reply.ts'
+import { CLOSE_TIMEOUT_MS } from '../calls/open-replies.ts'
+import { abandonStream, isReceiver } from '../calls/streamed-reply.ts'
 import type { Receiver } from '../../api/channel.ts'
 import { jsonOf, keyOf } from '../values.ts'
 
 const DEFAULT_FEED_LIFETIME_MS = 300_000
 /** The clients of a closing gateway reconnect at a random time within this window. */
 const RECONNECT_WINDOW_MS = 1_000
-/** How long streamed replies and calls over WebSockets may go on after the gateway has closed. */
-const CLOSE_TIMEOUT_MS = 10_000
 
 /**
  * Thrown when a caller subscribes to a read handler whose reply is a stream, which cannot be refreshed as a live
@@ -56,8 +55,6 @@ export class GatewayFeeds {
   readonly #problem: (error: unknown) => string
   readonly #actors = new Map<string, FollowedActor>()
   readonly #sinks = new Set<EventSink>()
-  /** Streamed replies, with their callers. */
-  readonly #replies = new Map<ReplyStream, Identity | undefined>()
   readonly #sinksById = new Map<string, EventSink>()
   readonly #open = new Set<OpenFeed>()
   readonly #lifetimeMs: number
@@ -97,25 +94,9 @@ export class GatewayFeeds {
   nextLifetimeMs(): number {
     return this.#lifetimeMs * (1 - Math.random() / 10)
   }
-  /** Counts a streamed reply, and lets `close` and `dismiss` end it. Over a limit, ends it and throws Denied. */
-  addReply(reply: ReplyStream, { who, limitKey }: AuthorizedRequest, isLocal: boolean): void {
-    try {
-      const release = isLocal ? undefined : this.#limiter.countStream(limitKey)
-      reply.onEnd = () => {
-        release?.()
-        this.#replies.delete(reply)
-      }
-    } catch (error) {
-      reply.leave()
-      throw error
-    }
-    this.#replies.set(reply, who)
-    if (!isLocal) reply.watchReader()
-  }
-  /** Tells the feeds of the callers that pass `test` to reconnect, and cuts off their streamed replies. */
+  /** Tells the feeds of the callers that pass `test` to reconnect. */
   dismiss(test: CallerTest): void {
     for (const { who, send } of [...this.#open]) if (who !== undefined && test(who)) send({ event: 'again', data: '0' })
-    for (const [reply, who] of [...this.#replies]) if (who !== undefined && test(who)) reply.cut()
   }
   #sendHeartbeats(): void {
     const now = performance.now()
@@ -233,12 +214,8 @@ export class GatewayFeeds {
     for (const { send } of [...this.#open]) send({ event: 'again', data: String(RECONNECT_WINDOW_MS) })
     for (const sink of this.#sinks) sink.end()
     for (const actor of this.#actors.values()) actor.close()
-    const [sinks, replies] = [[...this.#sinks], [...this.#replies.keys()]]
-    const cutOff = (): void => {
-      for (const sink of sinks) if (!sink.hasEnded) sink.cut()
-      for (const reply of replies) if (this.#replies.has(reply)) reply.cut()
-    }
-    if (sinks.length + replies.length > 0) setTimeout(cutOff, CLOSE_TIMEOUT_MS).unref()
+    const sinks = [...this.#sinks]
+    if (sinks.length > 0) setTimeout(() => sinks.forEach(sink => sink.hasEnded || sink.cut()), CLOSE_TIMEOUT_MS).unref()
   }
 }
 

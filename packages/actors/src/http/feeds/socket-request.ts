@@ -65,7 +65,8 @@ export class SocketRequest {
     this.onCancel(() => reply.leave())
     for (let message = await reply.next(); message !== undefined; message = await reply.next()) {
       this.send(message)
-      if (--this.#credit === 0 && this.#isOpen) await new Promise<void>(resolve => (this.#onCredit = resolve))
+      if (message.event === undefined && --this.#credit === 0 && this.#isOpen)
+        await new Promise<void>(resolve => (this.#onCredit = resolve))
       await this.sink.drained(() => reply.noteProgress())
       if (this.sink.hasEnded) reply.leave()
     }
