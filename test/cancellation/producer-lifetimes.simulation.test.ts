@@ -4,12 +4,14 @@ import {
   type GoContext,
   goroutine,
   node,
+  type Place,
   type Produced,
   type Receiver,
   select,
   type Sender,
   thread,
 } from '@troupe/actors'
+import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 import { call, codeOf, owner } from './owner.ts'
 import { note, notes, pause, reports, staged } from './stage.ts'
@@ -150,17 +152,67 @@ describe('when a service moves', () => {
   const readDownload = (ctx: GoContext): Promise<void> =>
     Array.fromAsync(ctx.produce<number>(out => call(download, out))).then(note)
 
-  test('a producer that ignores its signal is stopped, without a warning', async () => {
-    await moved(ctx => Array.fromAsync(ctx.produce(naturals).values({ signal: ctx.signal })), 3_000)
+  const read = (
+    ctx: GoContext,
+    producer: (ctx: GoContext, out: Sender<number>) => Promise<unknown>,
+  ): Promise<unknown> =>
+    Array.fromAsync(ctx.produce<number>(out => call(producer, out)).values({ signal: ctx.signal }), note)
+
+  test('a producer that ignores its signal is stopped at once, without a warning', async () => {
+    await moved(ctx => Array.fromAsync(ctx.produce(naturals).values({ signal: ctx.signal })), 500)
     expect(notes).toEqual(['closed', 'ran', 'again'])
+  })
+  test("the stop of such a producer aborts its sender's signal", async () => {
+    await moved(ctx => read(ctx, (_, out) => pause(60_000, out.signal)), 200)
+    expect(notes).toEqual(['ran', 'again'])
+  })
+  test('a stopped producer delivers the value that it was fetching', async () => {
+    const poll = async (_ctx: GoContext, out: Sender<number>): Promise<void> => {
+      for (let job = 1; ; job++) await pause(500).then(() => out.send(job))
+    }
+    await moved(ctx => read(ctx, poll), 600)
+    expect(notes).toEqual([1, 'ran', 'again'])
+  })
+  test.for([true, false])(
+    'a stage that is stopped with a value is logged (receives with its signal: %s)',
+    async usesSignal => {
+      const slow = async (ctx: GoContext, { from, out }: Ends): Promise<void> => {
+        for await (const n of from.values(usesSignal ? { signal: ctx.signal } : {}))
+          await ctx.sleep(9_000).then(() => out.send(n))
+      }
+      await moved(ctx => {
+        const from = ctx.channel<number>({ capacity: 1 })
+        from.trySend(1)
+        return ctx.produce<number>(out => call(slow, { from, out })).receive({ signal: ctx.signal })
+      }, 3_000)
+      expect(notes).toEqual(['ran', 'again', expect.stringContaining('while it may have held a value')])
+    },
+  )
+  test('a producer that is read without a signal sends all its values', async () => {
+    await moved(readDownload, 2_000)
+    expect(notes).toEqual([[1, 2], 'ran', 'again'])
+  })
+  test('a service that reads an endless producer without its signal is logged', async () => {
+    await moved(ctx => Array.fromAsync(ctx.produce(out => call(own => own.sleep(1e6), out))), 31_000)
+    expect(notes).toEqual([expect.stringContaining('pass ctx.signal to the wait for the last producer'), 'ran'])
   })
   test('a producer in a shield sends all its values', async () => {
     await moved(ctx => ctx.shield(() => readDownload(ctx)), 2_000)
     expect(notes).toEqual([[1, 2], 'ran', 'again'])
   })
-  test('an aborted download does not look complete', async () => {
-    const sleeping = async (ctx: GoContext): Promise<void> => ctx.sleep(500, { signal: ctx.signal })
-    await moved(ctx => Array.fromAsync(ctx.produce(out => call(sleeping, out))).then(note), 1_000)
+  test('a later stage does not take an aborted download for a complete one', async () => {
+    const parts = async (ctx: GoContext, out: Sender<number>): Promise<void> => {
+      while (!ctx.signal.aborted) await ctx.sleep(5).then(() => out.send(1))
+    }
+    const count = async (_ctx: GoContext, { from, out }: Ends): Promise<void> =>
+      out.send((await Array.fromAsync(from)).length)
+    await moved(ctx => {
+      const from = ctx.produce<number>(out => call(parts, out))
+      return ctx
+        .produce<number>(out => call(count, { from, out }))
+        .receive({ signal: ctx.signal })
+        .then(note)
+    }, 1_000)
     expect(notes).toEqual(['ran', 'again'])
   })
   test('workers that pass a token around give up at their signal', async () => {
@@ -215,28 +267,30 @@ describe('when a service moves', () => {
     }, 3_000)
     expect(notes).toEqual(['ran', 'again'])
   })
-  test('stages with long shielded jobs lose none', async () => {
+  describe.for([thread(1), thread(0), node('a')])('with its stages on %j', on => {
     type Stage = { from: Channel<number>; to?: Channel<number> | undefined }
     const stage = async (ctx: GoContext, { from, to }: Stage): Promise<void> => {
       for await (const n of from.values({ signal: ctx.signal }))
         await ctx.shield(() => ctx.sleep(5_000).then(() => (to ? to.send(n) : note(n))))
     }
-    await moved(async ctx => {
-      const [a, b, c] = [1, 0, 1].map(capacity => ctx.channel<number>({ capacity }))
-      await a!.send(7)
-      await ctx.goAll([call(stage, { from: c! }), call(stage, { from: b!, to: c }), call(stage, { from: a!, to: b })])
-    }, 17_000)
-    expect(notes).toEqual([7, 'ran', 'again'])
-  })
-  test('a stage that waits for a channel which the stage before has left open is logged', async () => {
-    const first = (ctx: GoContext): Promise<void> => ctx.sleep(60_000, { signal: ctx.signal })
-    await moved(
-      ctx => ctx.goAll([call(first), call((_, from: Channel<number>) => from.receive(), ctx.channel<number>())]),
-      31_000,
-    )
-    expect(notes.slice(0, 1)).toEqual([
-      expect.stringContaining('30 s after a move, and waits for a value from a channel'),
-    ])
+    const workers = (ctx: GoContext, ends: Stage): Promise<unknown> =>
+      ctx.goAll([call(stage, ends), call(stage, ends)], { on: [thread(0), thread(1)] })
+    test.for([stage, workers])('stages with long shielded jobs lose none (%#)', async body => {
+      await moved(async ctx => {
+        const [a, b, c] = [1, 0, 1].map(capacity => ctx.channel<number>({ capacity }))
+        await a!.send(7)
+        await ctx.goAll([call(body, { from: c! }), call(body, { from: b!, to: c }), call(body, { from: a!, to: b })], {
+          on,
+        })
+      }, 18_000)
+      expect(notes).toEqual([7, 'ran', 'again'])
+    })
+    test('a stage that waits for a channel which the stage before has left open is logged', async () => {
+      const first = (ctx: GoContext): Promise<void> => ctx.sleep(60_000, { signal: ctx.signal })
+      const second = (_ctx: GoContext, from: Channel<number>): Promise<unknown> => from.receive()
+      await moved(ctx => ctx.goAll([call(first), call(second, ctx.channel<number>())], { on }), 31_000)
+      expect(notes).toEqual([expect.stringContaining('30 s after a move, and waits for a value from a channel'), 'ran'])
+    })
   })
   test('a shield that still waits after 30 s is logged once, and is not cut', async () => {
     await moved(
@@ -255,6 +309,43 @@ describe('when a service moves', () => {
       expect.stringMatching(/'scripted' of 'owner' has not ended 30 s .* for a select/),
     ])
   })
+})
+
+describe.for(['leaves', 'is upgraded'])('when the node of a stage %s', how => {
+  const disturb = (cluster: SimulatedNodes): Promise<unknown> =>
+    how === 'leaves'
+      ? cluster.leave('b', { deadline: 20_000 })
+      : cluster.system('b').upgrade(new URL('./owner.ts', import.meta.url).href, { deadline: 20_000 })
+  const start = async (sim: Simulation, body: (ctx: GoContext, on: Place) => Promise<unknown>): Promise<void> => {
+    let runs = 0
+    await sim.spawn(owner, [[codeOf(ctx => body(ctx, node(runs++ === 0 ? 'b' : 'a', 1))), { kind: 'service' }]])
+    await sim.sleep(500)
+  }
+  test('its service on another node drains, and starts again', () =>
+    staged(async (sim, cluster) => {
+      const jobs = Array.from({ length: 100 }, (_, job) => job)
+      const left = [...jobs]
+      const source = async (ctx: GoContext, out: Sender<number>): Promise<void> => {
+        while (!ctx.signal.aborted && left.length > 0)
+          await ctx.shield(async () => {
+            const job = left.shift()!
+            await ctx.sleep(200).then(() => out.send(job))
+          })
+      }
+      await start(sim, (ctx, on) =>
+        Array.fromAsync(ctx.produce<number>(out => call(source, out), { on }).values({ signal: ctx.signal }), note),
+      )
+      await disturb(cluster).then(() => sim.sleep(20_000))
+      expect([notes, reports]).toEqual([jobs, []])
+    }))
+  test('a job that ends in time is not aborted', () =>
+    staged(async (sim, cluster) => {
+      await start(sim, (ctx, on) =>
+        ctx.goAll([call(own => own.sleep(9_000, { signal: own.signal }).then(() => note(on)))], { on }),
+      )
+      await disturb(cluster).then(() => sim.sleep(1_000))
+      expect([notes, reports]).toEqual([[node('b', 1)], []])
+    }))
 })
 
 test("a job's stages do not take a part of their input for all of it when the job moves", () =>

@@ -7,7 +7,7 @@ import type { Location } from '../program.ts'
 export interface Stage {
   /** A `batch` holds up to three jobs, and passes them on when it is full or its input ends. */
   readonly kind: 'map' | 'batch'
-  /** Whether the stage passes `ctx.signal` to its loop. The first stage always does. */
+  /** Whether the stage passes `ctx.signal` to its loop. The first always does, and so does one that starts its producer. */
   readonly usesSignal: boolean
   readonly isShielded: boolean
   /** How long the stage works on a job. */
@@ -15,8 +15,10 @@ export interface Stage {
   readonly prefetch: number
   /** The capacity of the channel to the next stage. */
   readonly capacity: number
-  /** The thread that runs the stage, on the service's node. */
-  readonly thread?: number | undefined
+  /** The thread that runs the stage, on the service's node or on the first node, which never leaves. */
+  readonly on?: Location | undefined
+  /** If set, the stage reads the parts of each job from a new producer, which uses its signal in this way. */
+  readonly parts?: 'returns at its signal' | 'throws at its signal' | undefined
 }
 export type Disturbance =
   | { readonly do: 'move'; readonly to: Location }
@@ -53,15 +55,17 @@ export function generatePipeline(seed: number): Pipeline {
   const [form, closes] = [pick('produce', 'goAll'), pick(true, false)]
   const hasSignalsOnly = form === 'goAll' && !closes
   const ticker = form === 'produce' ? pick(undefined, undefined, 'uses its signal', 'ignores its signal') : undefined
+  const isNested = form === 'produce' && pick(true, false)
   const count = 2 + below(3)
+  const firstWithoutSignal = 1 + below(count)
   const stages = Array.from({ length: count }, (_, index): Stage => {
     const [isFirst, isLast] = [index === 0, index === count - 1]
     const kind = isFirst || hasSignalsOnly || (isLast && ticker) ? 'map' : pick('map', 'map', 'batch')
-    const mayUseSignal = kind === 'map' && (form === 'produce' || !closes)
+    const isService = isLast && form === 'produce'
     const usesSignal =
-      isFirst || hasSignalsOnly || (isLast && ticker !== undefined) || (mayUseSignal && pick(true, false))
+      index < firstWithoutSignal || hasSignalsOnly || isService || isNested || (form === 'produce' && pick(true, false))
     const ms = pick(0, 0, 20, 100, 300)
-    const thread = hasSignalsOnly || (isLast && form === 'produce') ? undefined : pick(undefined, undefined, 0, 1)
+    const on: Location | undefined = isService || pick(true, false) ? undefined : [pick('', names[0] ?? ''), below(2)]
     return {
       kind,
       usesSignal,
@@ -69,7 +73,8 @@ export function generatePipeline(seed: number): Pipeline {
       ms,
       prefetch: pick(0, 0, 4),
       capacity: pick(0, 1, 4, 16),
-      thread,
+      on,
+      parts: pick(undefined, undefined, undefined, 'returns at its signal', 'throws at its signal'),
     }
   })
   const location = (): Location => (names.length === 0 ? ['', below(3)] : [pick(...names), below(2)])
@@ -88,7 +93,7 @@ export function generatePipeline(seed: number): Pipeline {
     seed,
     nodes: names.length,
     form,
-    isNested: form === 'produce' && pick(true, false),
+    isNested,
     closes,
     feed,
     stages,

@@ -10,9 +10,9 @@ import {
   type Ref,
   select,
   type Sender,
-  thread,
 } from '@troupe/actors'
 import { workflow } from '@troupe/actors/persistent'
+import { placeOf } from '../interpreter.ts'
 import type { Stage } from './generate.ts'
 import { Record } from './record.ts'
 
@@ -20,6 +20,7 @@ const query = new URL(import.meta.url).searchParams
 const version = Number(query.get('version') ?? 1)
 const suffix = query.has('version') ? ' with versions' : ''
 const BATCH_SIZE = 3
+const PART_COUNT = 3
 
 type Archive = Ref<{ write(line: string): void; note(line: string): void }>
 export interface Write {
@@ -33,12 +34,21 @@ async function counted(work: () => Promise<void>): Promise<void> {
   await work().finally(() => record.running--)
 }
 
+const partsOfJob = goroutine(import.meta, `parts${suffix}`, async (ctx, how: Stage['parts'], out: Sender<number>) => {
+  for (let part = 0; part < PART_COUNT && !ctx.signal.aborted; part++) {
+    await ctx.sleep(30, { signal: how === 'throws at its signal' ? ctx.signal : undefined })
+    await out.send(part)
+  }
+})
+
 async function runStage(ctx: GoContext, index: number, jobs: AsyncIterable<number>, to: Sender<number> | Archive) {
   const { pipeline, taken, completed } = Record.current
-  const { kind, isShielded, ms } = pipeline.stages[index]!
+  const { kind, isShielded, ms, parts } = pipeline.stages[index]!
   const held: number[] = []
   const passOn = async (): Promise<void> => {
     await ctx.sleep(ms)
+    if (parts && (await Array.fromAsync(ctx.produce(partsOfJob, parts))).length < PART_COUNT)
+      Record.current.violate('a job completes without all its parts', held)
     for (const job of held.splice(0)) {
       if (index < pipeline.stages.length - 1) await (to as Sender<number>).send(job)
       else {
@@ -48,11 +58,14 @@ async function runStage(ctx: GoContext, index: number, jobs: AsyncIterable<numbe
     }
   }
   const work = (): Promise<void> => (isShielded ? ctx.shield(passOn) : passOn())
-  for await (const job of jobs) {
-    if (index === 0) taken.push(job)
-    if (held.push(job) === (kind === 'batch' ? BATCH_SIZE : 1)) await work()
+  try {
+    for await (const job of jobs) {
+      if (index === 0) taken.push(job)
+      if (held.push(job) === (kind === 'batch' ? BATCH_SIZE : 1)) await work()
+    }
+  } finally {
+    if (kind === 'batch' && held.length > 0) await work()
   }
-  if (held.length > 0) await work()
 }
 const valuesOf = (ctx: GoContext, from: Receiver<number>, { usesSignal, prefetch }: Stage): AsyncIterable<number> =>
   from.values({ prefetch, signal: usesSignal ? ctx.signal : undefined })
@@ -71,15 +84,17 @@ const stage = goroutine(
       }
     }),
 )
-const placeOf = ({ thread: number }: Stage) => (number === undefined ? undefined : thread(number))
 function startStage(ctx: GoContext, index: number, from: Receiver<number>): Receiver<number> {
   const one = Record.current.pipeline.stages[index]!
-  return ctx.produce<number>(out => stage(index, from, out), { capacity: one.capacity, on: placeOf(one) })
+  return ctx.produce<number>(out => stage(index, from, out), { capacity: one.capacity, on: one.on && placeOf(one.on) })
 }
 const ticker = goroutine(import.meta, `ticker${suffix}`, (ctx, ticks: Sender<number>) =>
   counted(async () => {
     const signal = Record.current.pipeline.ticker === 'uses its signal' ? ctx.signal : undefined
-    for (;;) await ctx.sleep(200, { signal }).then(() => ticks.send(-1))
+    for (let lateTicks = 0; ; lateTicks += Number(ctx.signal.aborted)) {
+      if (lateTicks === 3) Record.current.violate('a ticker delays the end of its service', lateTicks)
+      await ctx.sleep(200, { signal }).then(() => ticks.send(-1))
+    }
   }),
 )
 async function* withTicks(ctx: GoContext, from: Receiver<number>): AsyncIterable<number> {
@@ -100,7 +115,7 @@ const consume = goroutine(import.meta, `consume${suffix}`, async (ctx, jobs: Rec
   if (form === 'goAll') {
     const channels = stages.slice(0, last).map(({ capacity }) => ctx.channel<number>({ capacity }))
     const members = stages.map((_, index) => stage(index, channels[index - 1] ?? jobs, channels[index] ?? archive))
-    const on = stages.map(placeOf).filter(place => place !== undefined)
+    const on = stages.flatMap(one => (one.on ? [placeOf(one.on)] : []))
     return void (await ctx.goAll(members, on.length > 0 ? { on } : {}))
   }
   let from = jobs

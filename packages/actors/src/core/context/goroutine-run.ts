@@ -16,6 +16,7 @@ import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from '../channels/channel.ts'
+import type { SignalledReceive } from '../channels/select/draining.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
@@ -131,6 +132,12 @@ export class GoroutineRunner {
   output: Stream | undefined = undefined
   /** The channels of the producers that this goroutine has started. Each stays listed unless its producer ends undisturbed. */
   produced: Set<Chan> | undefined = undefined
+  /** For a producer: the latest receive with a signal, of its own or of a goroutine that it has started on its thread. */
+  signalledReceive: SignalledReceive | undefined = undefined
+  /** For a producer: true once one of its goroutines runs on another thread, whose receives are not seen here. */
+  hasRemoteChildren = false
+  /** The goroutine that another thread has started for an actor, if this is that one or was started by it. */
+  readonly remoteStart: Address | undefined
   /** Those of its body's turn, which forgets them when it ends. */
   shields: Shields | undefined = undefined
   /** Set when the body begins. */
@@ -139,6 +146,8 @@ export class GoroutineRunner {
   readonly #by: Cell | undefined
   /** Set if a shield of a goroutine on this thread has started this one, directly or through others. */
   readonly #shieldsAbove: Shields | undefined
+  /** The nearest producer on this thread that has started this one, directly or through others. */
+  readonly #producerAbove: GoroutineRunner | undefined
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
   /** The started goroutines that were asked to end, each with whether it has left work unfinished. */
@@ -170,6 +179,8 @@ export class GoroutineRunner {
     const starter = by?.extra?.run as GoroutineRunner | undefined
     this.isExplicit = starter?.isExplicit === true
     this.#shieldsAbove = starter && (shieldOf(by!) === undefined ? starter.#shieldsAbove : by!.turn?.shields)
+    this.remoteStart = by === undefined && owner !== undefined ? cell.address : starter?.remoteStart
+    this.#producerAbove = starter?.producer
     this.#servesMessage = cell.parent !== undefined && by?.turn?.after === undefined
     this.ended = new Promise((resolve, reject) => {
       this.#resolve = resolve
@@ -180,6 +191,10 @@ export class GoroutineRunner {
 
   get args(): readonly unknown[] {
     return this.#args ?? (Array.isArray(this.cell.init) ? this.cell.init.slice(0, -1) : [])
+  }
+  /** The producer that this goroutine is, or is a part of. */
+  get producer(): GoroutineRunner | undefined {
+    return this.output === undefined ? this.#producerAbove : this
   }
   get hasBegun(): boolean {
     return this.#state.hasBegun
@@ -388,27 +403,24 @@ export class GoroutineRunner {
     // A supervised goroutine or a group asks all its descendants directly, and does not know of their starters' shields.
     if (reachesAll && this.#shieldsAbove?.isOpen) return this.#shieldsAbove.afterAll(() => this.askToEnd(reason, true))
     this.#endRequest ??= reason
-    this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.#reportStall())
+    this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.reportStall())
     this.apply({ type: 'request', reachesAll })
   }
-  #reportStall(): void {
-    const core = threadOf(this.cell)
+  /** `hasLostPeer`: another member of its group has ended, and this one may wait for that in vain. */
+  reportStall(hasLostPeer = false): void {
+    const { cell } = this
+    const core = threadOf(cell)
     // A leave, an upgrade and a limited request cut the goroutine, and report that.
     const isCutSoon = !core.phase.isStaying || core.cuts !== undefined || this.#cancelRequestLimit !== undefined
-    const mayBeStuck =
-      this.shields?.isOpen || (this.cell.parent?.present as Cell | undefined)?.extra?.run?.hasLostMember
-    if (mayBeStuck && this.stopped === undefined && !isCutSoon)
-      reportStall(this.cell, () => core.describeWaitsOf(this.cell))
-  }
-  /** Passes a request on to a producer that this goroutine has started. Other code may need all of its values. */
-  passRequestToProducer({ stream }: Chan): void {
-    if (this.#state.request === 'all' && this.isExplicit) this.afterShields(() => stream!.askToEnd())
+    if (this.stopped !== undefined || isCutSoon) return
+    if (this.hasLostMember) for (const member of childrenOf(cell)) core.spawning.remoteStages.reportStall(member)
+    const readsProducer = this.supervised?.kind === 'service' && (this.produced?.size ?? 0) > 0
+    if (hasLostPeer || readsProducer || this.shields?.isOpen) reportStall(cell, () => core.describeWaitsOf(cell))
   }
   #askDescendantsToEnd(): void {
     this.awaitLateChild ??= child => this.passRequestTo(child)
     for (const task of this.#started) this.#passRequestToTask(task)
     for (const child of childrenOf(this.cell)) this.passRequestTo(child)
-    for (const chan of this.produced ?? []) this.passRequestToProducer(chan)
   }
   #passRequestToTask(task: Task): void {
     const address = Task.addressOf(task)

@@ -2,22 +2,24 @@
 //
 // Invariants:
 // - The channel closes without an error only if the producer has returned or run dry, and was not stopped before.
-//   A job's producer must not have been asked to end either, as the job would be complete with a part of the values.
+//   Once it is asked to end, that holds only for a stage of a service. Any other's values would look complete.
 // - A producer is stopped when the last goroutine with its receiver ends, unless other code has been given that.
-// - A request to end reaches a producer only through its channel, and only while the receiver is private.
+// - A request to end reaches a producer only from a reader whose wait it has aborted, or from the next stage, and only
+//   while the receiver is private. A reader without a signal may need all values for the job in its hands.
 // - The producer's thread ends the channel, so the end follows the values. The starter's thread reports a producer that
 //   never began, and the channel's home one that is lost (core/channels/stream.ts).
 import { body, checkOptionKeys } from '../behaviors/definition.ts'
 import type { Chan, ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
-import { runOf, STAGE_LIMIT_MS } from '../channels/select/draining.ts'
-import { cancelProducer, producerEnded } from '../channels/stream.ts'
+import { isAbortedByRequest, runOf, STAGE_LIMIT_MS } from '../channels/select/draining.ts'
+import { cancelProducer, producerEnded, type Stream } from '../channels/stream.ts'
 import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
-import { askGoroutineToEnd } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine } from '../supervision/cuts.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { supports } from '../peers/release.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
+import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { ownCodec } from '../values/sendable.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { GoroutineCall, goroutineOf } from './goroutine.ts'
@@ -33,6 +35,8 @@ const USAGE =
 
 const MISPLACED_OPTIONS =
   'produce: after a goroutine come only its arguments; to give options, write produce(out => write(out), options)'
+const CUT_STAGE =
+  'was asked to end for a move, an upgrade or a shutdown, and was stopped while it may have held a value; let it receive with its ctx.signal, and handle each value inside ctx.shield'
 const OPTION_KEYS: readonly string[] = ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[]
 /** How long a producer whose channel has been failed may go on, so that it can end by itself. */
 const FAILED_LIMIT_MS = 1_000
@@ -76,7 +80,6 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
     const produced = (starter.produced ??= new Set()).add(chan)
     // A producer that ends on request may leave values in its channel, which its starter needs time to pass on.
     void Promise.allSettled([Task.observe(task)]).then(() => starter.isAskedToEnd || produced.delete(chan))
-    starter.passRequestToProducer(chan)
   }
   return new Receiver(chan, by.cell)
 }
@@ -139,12 +142,12 @@ export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {
       if (signal?.aborted === true) stop()
       else signal?.addEventListener('abort', stop)
     }
-    let [isLimited, hasFailed] = [false, false]
+    let [isAsked, hasFailed] = [false, false]
     stream.onUpdate = () => {
       const { status } = stream
       if (!isAlive(cell)) return
       if (status.isAskedToEnd) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
-      if (!isLimited && (isLimited = status.isLimited === true)) void limitProducer(runner)
+      if (!isAsked && (isAsked = status.isAskedToEnd === true)) void limitProducer(runner, chan)
       if (!hasFailed && (hasFailed = status.failure !== undefined)) cell.core.later(FAILED_LIMIT_MS, stop)
     }
     stream.onUpdate()
@@ -155,9 +158,12 @@ export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {
     else if (error === undefined) stream.close()
     else stream.fail(error)
   }
-  const endedEarly = (): WorkCut => new WorkCut(`${cell.address.id} was asked to end with its job`, { ran: 'unknown' })
+  const endedEarly = (): WorkCut | undefined =>
+    runner.isAskedToEnd && (stream.status.isOfJob || !isStage(runner))
+      ? new WorkCut(`${cell.address.id} was asked to end, so its values may be incomplete`, { ran: 'unknown' })
+      : undefined
   void runner.ended.then(
-    () => end(runner.stopped ?? (stream.status.isOfJob && runner.isAskedToEnd ? endedEarly() : undefined)),
+    () => end(runner.stopped ?? endedEarly()),
     (error: unknown) => end(reasonOf(threadOf(cell), cell.address, error)),
   )
   return true
@@ -169,25 +175,49 @@ export function hasRunDry({ output, stopped, isAskedToEnd }: GoroutineRunner, er
   return (error.method === 'receive' || error.method === 'select') && isCausedBy(error, WorkCut)
 }
 
-/** Stops the first stage of a pipeline if it ignores its request to end, but not in the middle of a shield or a send. */
-async function limitProducer(runner: GoroutineRunner): Promise<void> {
+const inputsOf = ({ cell, args }: GoroutineRunner): Chan[] => describeArguments(cell.core, args).inputs
+const earlierStagesOf = (runner: GoroutineRunner): Stream[] =>
+  inputsOf(runner).flatMap(({ stream }) => (stream?.isProduced === true ? [stream] : []))
+/** True if it, or a goroutine that it has started, receives with a signal that the request aborts. */
+const receivesWithSignal = ({ signalledReceive, hasRemoteChildren }: GoroutineRunner): boolean =>
+  hasRemoteChildren || (signalledReceive !== undefined && isAbortedByRequest(signalledReceive.signal))
+/** True if the producer passes on separate jobs, so that an early end of its channel leaves none of them incomplete. */
+const isStage = (runner: GoroutineRunner): boolean =>
+  receivesWithSignal(runner) || runner.shields !== undefined || earlierStagesOf(runner).length > 0
+
+/** Passes a request on to the earlier stages. Stops the first one, which may never look at its signal. */
+async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<void> {
   const { cell } = runner
   const core = threadOf(cell)
-  const inputs = [...describeArguments(core, runner.args).inputs, ...(runner.produced ?? [])]
-  const earlierStages = inputs.flatMap(({ stream }) => (stream?.isProduced === true ? [stream] : []))
+  const earlierStages = earlierStagesOf(runner)
   // A stage that has just begun may not know the status of its input yet.
   while (isAlive(cell) && earlierStages.some(({ status }) => status.version === 0)) await core.sleep(SEND_POLL_MS)
-  for (const stream of earlierStages) stream.askToEnd(true)
+  for (const stream of earlierStages) stream.askToEnd()
   if (earlierStages.some(({ isPrivate }) => isPrivate)) return
-  await core.sleep(STAGE_LIMIT_MS)
-  const sends = [...(cell.extra!.waits ?? [])].filter(wait => wait.sends === true)
-  await new Promise<void>(resolve => runner.afterShields(resolve))
-  do await core.sleep(SEND_POLL_MS)
-  while (sends.some(({ listed }) => listed !== undefined))
+  await afterCurrentSend(runner)
+  const isReceiving = receivesWithSignal(runner)
+  if (isReceiving) await core.sleep(STAGE_LIMIT_MS).then(() => afterCurrentSend(runner))
+  // A stage that drains a producer of its own is not the first.
+  const isDraining = runner.produced?.values().some(({ stream }) => stream!.status.isAskedToEnd)
+  if (isDraining || (isReceiving && runner.signalledReceive?.chan.stream?.isPrivate)) return
   runner.afterShields(() => {
-    runner.cut(
-      new WorkCut(`${cell.address.id} has ignored a request to end`, { actor: cell.address.id, ran: 'unknown' }),
-    )
+    if (!isAlive(cell) || runner.stopped !== undefined) return
+    const scope = CancelScope.of(cell)
+    const inputs = inputsOf(runner)
+    const isIdle = [...scope].some(({ chan, sends }) => sends === false && inputs.includes(chan as Chan))
+    if (isReceiving || (inputs.length > 0 && !isIdle)) cutGoroutine(cell, 'it has not ended on request', CUT_STAGE)
+    else runner.cut(new WorkCut(`${cell.address.id} was asked to end`, { actor: cell.address.id, ran: 'unknown' }))
+    scope.lastOutput = output
     requestStop(cell, false)
+    output.stream!.interruptProducer(runner.stopped)
   })
+}
+/** Resolves when the producer's open shields and pending sends have ended, and it has had a moment to return. */
+async function afterCurrentSend(runner: GoroutineRunner): Promise<void> {
+  const core = threadOf(runner.cell)
+  await new Promise<void>(resolve => runner.afterShields(resolve))
+  await core.sleep(SEND_POLL_MS)
+  const sends = [...(runner.cell.extra!.waits ?? [])].filter(wait => wait.sends === true)
+  while (sends.some(({ listed }) => listed !== undefined)) await core.sleep(SEND_POLL_MS)
+  if (sends.length > 0) await core.sleep(SEND_POLL_MS)
 }

@@ -48,6 +48,7 @@ import { collectStreams } from '../channels/ends.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
 import { noteNewSender } from '../channels/select/draining.ts'
 import { followReader } from './producer.ts'
+import { RemoteStages } from './remote-stages.ts'
 import { DeferredStart, type Started } from './spare-thread.ts'
 import { reasonOf } from './task.ts'
 
@@ -110,11 +111,13 @@ export class Spawning {
   readonly #pendingStarts: PendingStarts
   readonly #sourceNumbers = new SourceNumbers()
   readonly goroutines: GoroutineSpread
+  readonly remoteStages: RemoteStages
   /** By the id of a supervised run: its end, until its actor has received that (goroutine-supervisor.ts). */
   readonly unreportedEnds = new Map<string, Promise<AdoptionAnswer>>()
   constructor(core: ContextThread) {
     this.#core = core
     this.goroutines = new GoroutineSpread(core)
+    this.remoteStages = new RemoteStages(core)
     this.#pendingStarts = new PendingStarts(core)
   }
 
@@ -214,6 +217,10 @@ export class Spawning {
       if (home !== undefined && !supports(this.#core.nodes.releaseOf(home), 'drainedProducers'))
         for (const chan of inputs) chan.stream!.handOn()
       followReader(inputs, init, started.outcome, anchor !== undefined)
+    }
+    if (run !== undefined && started.address.home !== this.#core.platform.thread) {
+      this.remoteStages.add(started, by!)
+      if (run.producer !== undefined) run.producer.hasRemoteChildren = true
     }
     for (const chan of streams) {
       const { address, outcome } = started

@@ -7,6 +7,7 @@ import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { FailoverThread } from '../failover/thread.ts'
 import type { AdoptionAnswer, AdoptionWish } from './goroutine-adoption.ts'
+import type { StageCall } from './remote-stages.ts'
 import type { SpawnCall, Spawning } from './spawn.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import type { Turn } from '../turns/turn.ts'
@@ -67,6 +68,7 @@ export interface ContextThread extends FailoverThread {
      * goroutine's end cannot overtake them.
      */
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
+    ask(thread: number, call: StageCall, args: unknown[]): Promise<unknown>
     /** Asks a goroutine, and all below it, to end. Does nothing for an actor. */
     askToEnd(goroutine: Address): void
     /** Resolves when an earlier goroutine of `started` has ended, or cannot be adopted. Never rejects. */

@@ -106,14 +106,14 @@ export function askGoroutineToEnd(cell: Cell, why: string, reachesAll = false): 
 
 /** Each goroutine's stall is described once, as that searches the whole thread. */
 const stalled = new WeakSet<object>()
-/** Warns of a goroutine that a shield or its group keeps from ending after a move. It is not cut, as its job may just be long. */
+/** Warns of a goroutine that a shield, a producer or its group keeps from ending after a move. It is not cut, as its job may just be long. */
 export function reportStall(cell: Cell, describeWaits: () => string): void {
   const { protocol } = cell.address
   if (stalled.has(protocol)) return
   stalled.add(protocol)
   const what = `the goroutine '${protocol.name}' of '${layersIn(ownerOf(cell).protocol).at(-1)!.name}' has not ended 30 s after a move`
   const advice =
-    'its next start waits for it. In a pipeline, each stage must close its channel when it ends, and the next must read until then'
+    'its next start waits for it. In a pipeline, pass ctx.signal to the wait for the last producer; a stage of goAll must close its channel when it ends'
   threadOf(cell).stateChecks.warnOnce(
     cell,
     `${what}, and waits${cell.turn?.shields?.isOpen ? ' in a ctx.shield' : ''} for ${describeWaits()}; ${advice}`,

@@ -37,6 +37,7 @@ export interface SupervisionThread extends ChannelThread {
     release(name: string, address: Address): Promise<void> | undefined
   }
   readonly spawning: ChannelThread['spawning'] & {
+    readonly remoteStages: { awaitsService(goroutine: Cell, isDue: boolean): boolean }
     /** Gives an actor the supervised goroutines of its snapshot or checkpoint. */
     restoreSupervisor(cell: Cell, wire: unknown): void
     /** Notifies a parent that its child could not start. */

@@ -29,6 +29,7 @@ const NAMES = [
   'supervise', 'markUnfinished', 'askToEnd', 'channelSides',
   'leftBehind', 'lostTree', 'usedChannels', 'drainChannels',
   'moveKeys', 'keyBatch', 'bypass', 'movedKeys',
+  'stageInputs', 'stageAtWork', 'stageStalled', 'endService',
 ] as const
 export type CallName = (typeof NAMES)[number]
 export const callNames: readonly string[] = NAMES

@@ -109,6 +109,10 @@ interface Body {
   readonly hasEndedByItself: boolean
   /** Set for a goroutine of `produce`: its channel's stream. */
   readonly output: object | undefined
+  /** The producer that it is, or is a part of (core/context/producer.ts). */
+  readonly producer: { signalledReceive: object | undefined; hasRemoteChildren: boolean } | undefined
+  /** The goroutine that another thread has started for an actor, if this is that one or was started by it. */
+  readonly remoteStart: Address | undefined
   readonly ended: Promise<unknown>
   /** Aborted when the goroutine's actor has stopped. */
   readonly endSignal: AbortSignal
@@ -121,6 +125,7 @@ interface Body {
   readonly isAskedToEnd: boolean
   /** For the anchor of a group: true once a member has ended on request, so that others may wait for it in vain. */
   hasLostMember: boolean
+  reportStall(hasLostPeer: boolean): void
   /** Cuts the goroutine unless it obeys its request to end within the time that a move waits for work. */
   limitEndRequest(): void
   /** Cancels the code outside shields that is still running after the goroutine's function has ended. */

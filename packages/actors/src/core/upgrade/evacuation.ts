@@ -10,7 +10,6 @@
 // - A goroutine that `started` has adopted on another thread is asked to end at once, as its successor waits for that.
 //   So is a service on another thread that has goroutines here, as it must start those again.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
-import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { leaveChannels } from '../channels/moves/relocation.ts'
 import { CLOSE_GRACE_MS, rejectAsks } from '../supervision/shutdown.ts'
@@ -84,7 +83,6 @@ class Evacuation {
   readonly #startedAt: number
   readonly #cutAt: number
   readonly #aborted = new Set<Cell>()
-  readonly #askedParents = new Set<Address>()
   #moved = 0
 
   constructor(core: UpgradeThread, limits: EvacuationLimits) {
@@ -176,10 +174,8 @@ class Evacuation {
   #endGoroutine(cell: Cell, now: number, extraMs: number): void {
     const { workMs, graceMs } = this.#limits
     const { address, parent } = cell
-    if (cell.extra!.run!.owner && parent && !this.#core.directory.at(parent) && !this.#askedParents.has(parent)) {
-      this.#askedParents.add(parent)
-      this.#core.calls.askServiceToEnd(parent)
-    }
+    const isDraining = this.#core.spawning.remoteStages.awaitsService(cell, now >= this.#cutAt)
+    if (isDraining && now < Math.min(this.#cutAt + workMs / 2, this.#limits.until - STOP_RESERVE_MS)) return
     const abortAt = this.#startedAt + (parent === undefined ? 0 : workMs)
     const stopAt = abortAt + (parent === undefined ? graceMs : Math.min(graceMs, workMs - STOP_RESERVE_MS))
     if (now < abortAt + (parent === undefined ? 0 : extraMs)) return

@@ -1,7 +1,6 @@
 // The interface that an upgrade requires of the threads that it replaces.
 //
 // `Core` (core/thread/core.ts) implements it, so core/upgrade need not import the layers above it.
-import type { Address } from '../actors/address.ts'
 import type { ClusterThread } from '../cluster/thread.ts'
 import type { EvacuationLimits } from './evacuation.ts'
 
@@ -10,8 +9,6 @@ export interface UpgradeThread extends ClusterThread {
   /** Called when the thread may exit. */
   onEnd: () => void
   readonly calls: ClusterThread['calls'] & {
-    /** Asks the service of this node, if any, that the goroutine is or belongs to, to end and start again. */
-    askServiceToEnd(goroutine: Address): void
     /** Resolves when a new thread has loaded the code of all upgrades. */
     ask(thread: number, operation: 'upgraded', args: undefined): Promise<unknown>
     /** Moves all actors off a replaced thread. Resolves with the number of moved actors, and the cuts. */

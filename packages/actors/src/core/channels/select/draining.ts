@@ -5,10 +5,14 @@
 // - It takes nothing from a channel that outlasts the run: one from its arguments, or one that other code can send on.
 // - A producer is asked to end, and limits itself (core/context/producer.ts). Here, only a shield is awaited without limit.
 // - Stages that feed themselves never run dry, so they give up.
+// - The thread that has made a channel decides whether it is still fed. A stage on another thread asks the thread that
+//   has started it (core/context/remote-stages.ts).
 import { backoffMs } from '../../../client/backoff.ts'
+import type { Address } from '../../actors/address.ts'
 import { isCausedBy, WorkCut } from '../../errors.ts'
 import type { Cell } from '../../turns/cell.ts'
 import type { Chan } from '../channel.ts'
+import { CAN_RECEIVE } from '../remote/readiness.ts'
 import { type Cases, ChannelCase, TimeCase } from './cases.ts'
 
 /** How long a stage that has been asked to end may go on outside shields, while the next stage waits for it. */
@@ -17,9 +21,22 @@ const MAX_POLL_MS = 64
 /** No name that a program gives its cases. */
 const POLL = '\0poll'
 
+export type InputState = 'unknown' | 'outside' | 'ended' | 'fed' | 'last try'
+export interface SignalledReceive {
+  readonly chan: Chan
+  readonly signal: AbortSignal
+}
+/** The questions to other threads (core/context/remote-stages.ts). They never reject. */
+export interface RemoteStages {
+  inputStates(stage: Address, inputs: readonly Chan[]): Promise<InputState[]>
+  isAtWork(stage: Address): Promise<boolean>
+}
+const remoteStagesOf = ({ core }: Cell): RemoteStages =>
+  (core as unknown as { spawning: { remoteStages: RemoteStages } }).spawning.remoteStages
+
 interface Draining {
   readonly since: number
-  /** When the goroutine has last begun to receive, and from which channels. */
+  /** When the goroutine has last waited to receive, and from which channels. */
   readonly receivedAt: number
   readonly inputs: Chan[]
   /** By channel: how many more values it takes once no stage feeds that. A stage that ignores its signal never runs dry. */
@@ -27,19 +44,24 @@ interface Draining {
   /** All channels that it has drained, with whether it has then given each to a new goroutine, as with a semaphore. */
   readonly isFedBack: Map<Chan, boolean>
 }
-const drainings = new WeakMap<Cell, Draining>()
+const drainings = new WeakMap<Address, Draining>()
 
 /** Notes that `starter` has started a goroutine that can send on the channel. */
 export function noteNewSender(starter: Cell | undefined, chan: Chan): void {
-  const isFedBack = starter && drainings.get(starter)?.isFedBack
+  const isFedBack = starter && drainings.get(starter.address)?.isFedBack
   if (isFedBack?.has(chan) === true) isFedBack.set(chan, true)
 }
 
-/** True if the channel may connect the stages of the reader's run: `produce` has made it, or that run on this thread. */
-export function mayConnectStages({ stream, creator }: Chan, reader: Cell | undefined): boolean {
-  if (reader?.extra?.run === undefined) return false
+/** True if the channel may connect the stages of the reader's run, which may have made it on another thread. */
+export function mayConnectStages(chan: Chan, reader: Cell | undefined): boolean {
+  const run = reader?.extra?.run
+  return run !== undefined && (run.remoteStart !== undefined || isKnownHere(chan, reader!))
+}
+/** True if `produce` has made the channel, or the reader's run on this thread. */
+function isKnownHere({ stream, creator }: Chan, reader: Cell): boolean {
   const maker = creator?.present as Cell | undefined
-  return stream?.isProduced === true || (maker !== undefined && runOf(maker) === runOf(reader))
+  const rootOf = (cell: Cell): Address => cell.extra?.run?.remoteStart ?? runOf(cell).address
+  return stream?.isProduced === true || (maker !== undefined && rootOf(maker) === rootOf(reader))
 }
 /** Returns the outermost goroutine above this one, as far as they are on its thread. */
 export function runOf(cell: Cell): Cell {
@@ -47,11 +69,26 @@ export function runOf(cell: Cell): Cell {
   return cell.extra?.run !== undefined && parent?.extra?.run !== undefined ? runOf(parent) : cell
 }
 
-export const receivesFromStage = (one: Cases[string]): one is ChannelCase =>
+const receivesFromStage = (one: Cases[string]): one is ChannelCase =>
   one instanceof ChannelCase && !one.sends && mayConnectStages(one.chan, one.owner)
 
+/** Notes that a producer receives with a signal, and so may end by itself (core/context/producer.ts). */
+export function noteSignalledReceive(chan: Chan, owner: Cell | undefined, signal: AbortSignal): void {
+  const producer = owner?.extra?.run?.producer
+  if (producer !== undefined) producer.signalledReceive = { chan, signal } satisfies SignalledReceive
+}
+/** Does the same for a select. Returns a case that may have to be drained, if it has one. */
+export function noteSignalledSelect(cases: Cases, signal: AbortSignal): ChannelCase | undefined {
+  const all = Object.values(cases)
+  const stage = all.find(receivesFromStage)
+  const input = stage ?? all.find((one): one is ChannelCase => one instanceof ChannelCase && !one.sends)
+  if (input !== undefined) noteSignalledReceive(input.chan, input.owner, signal)
+  return stage
+}
+
+export const isAbortedByRequest = (signal: AbortSignal): boolean => signal.aborted && isCausedBy(signal.reason, WorkCut)
 export const isEndRequest = (signal: AbortSignal, owner: Cell | undefined): boolean =>
-  signal.aborted && owner?.extra?.run?.isAskedToEnd === true && isCausedBy(signal.reason, WorkCut)
+  owner?.extra?.run?.isAskedToEnd === true && isAbortedByRequest(signal)
 
 /** Resolves like `select` with the next value of the earlier stages, or with undefined once they have none left. */
 export async function drain(
@@ -62,15 +99,14 @@ export async function drain(
   const open = new Map(
     Object.entries(cases).filter((entry): entry is [string, ChannelCase] => receivesFromStage(entry[1])),
   )
-  const now = owner.core.platform.now()
-  const earlier = drainings.get(owner) ?? { since: now, allowances: new Map(), isFedBack: new Map() }
-  const inputs = [...open.values()].map(({ chan }) => chan)
-  const draining = { ...earlier, receivedAt: now, inputs }
-  drainings.set(owner, draining)
-  for (const chan of inputs) if (!draining.isFedBack.has(chan)) draining.isFedBack.set(chan, false)
   let failure: Error | undefined
   for (let polls = 0; open.size > 0; polls++) {
-    const states = Map.groupBy(open, ([, { chan }]) => stateOf(chan, owner, draining))
+    const inputs = Array.from(open.values(), ({ chan }) => chan)
+    const confirmed = inputStates(owner.address, owner, inputs).then(states =>
+      Promise.all(inputs.map((chan, index) => confirm(states[index]!, chan))),
+    )
+    const known = await owner.core.noted(confirmed, 'the stages before it')
+    const states = Map.groupBy(open, (_, index) => known[index]!)
     // A select that rejects does not say for which case, so a channel that has ended is read alone.
     const ended = states.get('ended')?.slice(0, 1)
     const awaited = ended ?? [...(states.get('fed') ?? []), ...(states.get('last try') ?? [])]
@@ -95,46 +131,82 @@ export async function drain(
 
 const hasEnded = ({ closed, stream }: Chan): boolean => closed || stream?.status.failure !== undefined
 
-function stateOf(chan: Chan, owner: Cell, draining: Draining): 'unknown' | 'outside' | 'ended' | 'fed' | 'last try' {
+/** A select does not wait for a home that was empty when it last reported, so the last try asks that home first. */
+async function confirm(state: InputState, { remote }: Chan): Promise<InputState> {
+  if (state !== 'last try' || remote === undefined) return state
+  const flags = await new Promise<number>(resolve => remote.ensureReadiness().afterAnswer(resolve, true))
+  return (flags & CAN_RECEIVE) === 0 ? state : 'fed'
+}
+
+/** Notes that `reader` drains these channels, and finds their states. `local` is that goroutine, or its starter on this thread. */
+export async function inputStates(reader: Address, local: Cell, inputs: readonly Chan[]): Promise<InputState[]> {
+  const now = local.core.platform.now()
+  const [known, others] = [
+    inputs.filter(chan => isKnownHere(chan, local)),
+    inputs.filter(chan => !isKnownHere(chan, local)),
+  ]
+  const earlier = drainings.get(reader) ?? { since: now, allowances: new Map(), isFedBack: new Map() }
+  const draining = { ...earlier, receivedAt: now, inputs: known }
+  drainings.set(reader, draining)
+  for (const chan of known) if (!draining.isFedBack.has(chan)) draining.isFedBack.set(chan, false)
+  const [remoteStages, { remoteStart }] = [remoteStagesOf(local), local.extra!.run!]
+  const states = Promise.all(known.map(chan => stateOf(chan, reader, draining, remoteStages)))
+  const answers = remoteStart && others.length > 0 ? await remoteStages.inputStates(remoteStart, others) : []
+  const own = await states
+  return inputs.map(chan => own[known.indexOf(chan)] ?? answers[others.indexOf(chan)] ?? 'outside')
+}
+
+async function stateOf(
+  chan: Chan,
+  reader: Address,
+  draining: Draining,
+  remoteStages: RemoteStages,
+): Promise<InputState> {
   const { stream } = chan
   if (stream?.isProduced === true) {
     if (stream.status.version === 0 && !chan.closed && !chan.broken) return 'unknown' // the home's first status is on its way
     if (!stream.isPrivate) return 'outside'
-    stream.askToEnd(true)
+    stream.askToEnd()
     return hasEnded(chan) ? 'ended' : 'fed'
   }
   const { allowances, since, isFedBack } = draining
   const isLate = chan.core.platform.now() >= since + STAGE_LIMIT_MS
-  if (isFedBack.values().every(Boolean) || (isLate && !hasEnded(chan) && isFedBy(chan, owner))) return 'outside'
+  if (isFedBack.values().every(Boolean) || (isLate && !hasEnded(chan) && isFedBy(chan, reader))) return 'outside'
   const allowance = allowances.get(chan) ?? chan.capacity + 1
-  const isLast = !hasEnded(chan) && !isFed(chan, since, new Set([owner]))
-  allowances.set(chan, isLast ? allowance - 1 : allowance)
-  return hasEnded(chan) ? 'ended' : !isLast ? 'fed' : allowance > 0 ? 'last try' : 'outside'
+  allowances.set(chan, allowance)
+  if (hasEnded(chan)) return 'ended'
+  const seen = new Set([reader])
+  if (isFed(chan, since, seen)) return 'fed'
+  const remote = [...seen].filter(stage => stage !== reader && stage.present === undefined)
+  if ((await Promise.all(remote.map(stage => remoteStages.isAtWork(stage)))).includes(true)) return 'fed'
+  allowances.set(chan, allowance - 1)
+  return allowance > 0 ? 'last try' : 'outside'
 }
 
 /** True if `sender` can send on the channel, or on one that a draining stage passes on to it. */
-function isFedBy(chan: Chan, sender: Cell, seen = new Set<Chan>()): boolean {
+function isFedBy(chan: Chan, sender: Address, seen = new Set<Chan>()): boolean {
   seen.add(chan)
-  return [...(chan.feeders ?? [])].some(({ present }) => {
-    const { isFedBack, inputs = [] } = (present && drainings.get(present as Cell)) ?? {}
+  return [...(chan.feeders ?? [])].some(feeder => {
+    const { isFedBack, inputs = [] } = drainings.get(feeder) ?? {}
     if (isFedBack?.has(chan) === true) return false
-    return present === sender || inputs.some(input => !seen.has(input) && isFedBy(input, sender, seen))
+    return feeder === sender || inputs.some(input => !seen.has(input) && isFedBy(input, sender, seen))
   })
 }
 
+const isInShield = ({ present }: Address): boolean => (present as Cell | undefined)?.turn?.shields?.isOpen === true
+
 /** True if another goroutine may still send. Each has the whole channel, so one that drains it counts as no sender. */
-function isFed(chan: Chan, since: number, seen: Set<Cell>): boolean {
+function isFed(chan: Chan, since: number, seen: Set<Address>): boolean {
   if (chan.stream?.isProduced === true) return !chan.closed
-  const isInShield = (cell: Cell | undefined): boolean => cell?.turn?.shields?.isOpen === true
-  const isInTime = (from: number): boolean => chan.core.platform.now() < from + STAGE_LIMIT_MS
-  const creator = chan.creator?.present as Cell | undefined
-  if (isInShield(creator) && !seen.has(creator!)) return true
-  return [...(chan.feeders ?? [])].some(({ present }) => {
-    const cell = present as Cell | undefined
-    if (cell === undefined) return isInTime(since)
-    const { allowances, receivedAt = since, inputs = [] } = drainings.get(cell) ?? {}
-    if (seen.has(cell) || allowances?.has(chan) === true) return false
-    seen.add(cell)
-    return isInShield(cell) || isInTime(receivedAt) || inputs.some(input => isFed(input, since, seen))
-  })
+  if (chan.creator && isInShield(chan.creator) && !seen.has(chan.creator)) return true
+  return [...(chan.feeders ?? [])].some(
+    feeder => !drainings.get(feeder)?.allowances.has(chan) && isAtWork(feeder, chan.core.platform.now(), since, seen),
+  )
+}
+/** True if the stage may still send, as far as this thread knows. One that does not drain has its time from `since`. */
+export function isAtWork(stage: Address, now: number, since = -Infinity, seen = new Set<Address>()): boolean {
+  if (seen.has(stage)) return false
+  seen.add(stage)
+  const { receivedAt = since, inputs = [] } = drainings.get(stage) ?? {}
+  return isInShield(stage) || now < receivedAt + STAGE_LIMIT_MS || inputs.some(input => isFed(input, since, seen))
 }

@@ -10,6 +10,7 @@ import {
 } from '../../behaviors/by-name.ts'
 import type { NamedSource, Source } from '../../behaviors/definition.ts'
 import { type AdoptionWish, answerAdoption, markUnfinished } from '../../context/goroutine-adoption.ts'
+import type { ChannelName } from '../../context/remote-stages.ts'
 import type { SpawnCall } from '../../context/spawn.ts'
 import { followGoroutine } from '../../context/task-copy.ts'
 import { askGoroutineToEnd } from '../../supervision/cuts.ts'
@@ -78,16 +79,17 @@ export const spawnCalls = {
   markUnfinished: byAll(['ref', 'text'], (core, [ref, channel]: [ActorRef, string]) => {
     void onceSpawned(cellOf(core, ref), cell => markUnfinished(cell, channel))
   }),
-  /** Only the threads of one node pass `whom`. */
-  askToEnd: byAll(['ref'], (core, [ref, whom]: [ActorRef, 'its service'?]) => {
+  askToEnd: byAll(['ref'], (core, [ref]: [ActorRef]) => {
     void onceSpawned(cellOf(core, ref), cell => {
-      const run = cell?.extra?.run
-      if (cell === undefined || run === undefined) return
-      if (whom === undefined) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
-      else if (run.supervised?.kind === 'service') askGoroutineToEnd(cell, 'a thread of its goroutines is replaced')
-      else if (run.owner && cell.parent) core.calls.askServiceToEnd(cell.parent)
+      if (cell?.extra?.run !== undefined) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
     })
   }),
+  stageInputs: byAll(['ref', list({ items: ['thread', 'whole'] })], (core, [ref, names]: [ActorRef, ChannelName[]]) =>
+    core.spawning.remoteStages.answerInputStates(ref.address, names),
+  ),
+  stageAtWork: byAll(['ref'], (core, [ref]: [ActorRef]) => core.spawning.remoteStages.isAtWork(ref.address)),
+  stageStalled: byAll(['ref'], (core, [ref]: [ActorRef]) => core.spawning.remoteStages.reportStall(ref.address)),
+  endService: byAll(['ref'], (core, [ref]: [ActorRef]) => core.spawning.remoteStages.endService(ref.address)),
   followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) => {
     void onceSpawned(cellOf(core, ref), cell => followGoroutine(cell, end))
   }),

@@ -36,6 +36,8 @@ export class CancelScope {
   isExplicit = false
   /** True once a child of this scope has been a shield. */
   hasShields = false
+  /** Of a producer that a request to end has stopped: the channel that still takes one value, which may be a job. */
+  lastOutput: (CountedChannel & { send(value: unknown, owner: undefined): Promise<unknown> }) | undefined = undefined
   /** The error of the latest send that an explicit goroutine has tried although it had been told of its stop. */
   lateSendError: Error | undefined = undefined
   /** Undefined for the code outside actors. */
@@ -220,6 +222,11 @@ export class CancelScope {
   /** Notes an operation of a goroutine or a cancellable turn. Returns its rejection if a pending cancellation refuses it. */
   check(operation: Operation, chan?: CountedChannel, value?: unknown): Promise<never> | undefined {
     if (!this.isPending && chan?.isQueue !== false) return undefined
+    const output = this.lastOutput
+    if (output !== undefined && output === chan && operation === 'send' && !this.#cancellation!.isSeen) {
+      this.lastOutput = undefined
+      return markHandled(output.send(value, undefined).then(() => this.#refuse('take')))
+    }
     const isAllowed = this.#implicitCleanup?.allows(operation, chan, value) ?? !this.isPending
     return isAllowed ? undefined : this.#refuse(operation)
   }
