@@ -21,7 +21,7 @@ const wakeUps = new WeakMap<ChannelEntry, PromiseWithResolvers<void>>()
 
 export const hasSentToChannels = (cell: Cell): boolean => sentTo.has(cell)
 export const hasSentTo = (cell: Cell, key: ChannelKey): boolean => sentTo.get(cell)?.has(key) === true
-export function noteSend({ entries }: Channels, cell: Cell, key: ChannelKey): void {
+export function recordSentTo({ entries }: Channels, cell: Cell, key: ChannelKey): void {
   let keys = sentTo.get(cell)
   if (keys === undefined) sentTo.set(cell, (keys = new Set()))
   if (keys.has(key)) return

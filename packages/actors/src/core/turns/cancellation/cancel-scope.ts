@@ -236,8 +236,8 @@ export class CancelScope {
     if (!this.isOfTurn) this.noteReported()
     throw this.reason
   }
-  noteSend(chan: CountedChannel, value: unknown): void {
-    this.#implicitCleanup?.noteSend(chan, value)
+  countSend(chan: CountedChannel, value: unknown): void {
+    this.#implicitCleanup?.countSend(chan, value)
   }
   /** Notes that a receive that does not wait has taken a value. `checkTry` has counted that of a cancelled turn. */
   noteTaken(chan: CountedChannel): void {

@@ -24,7 +24,7 @@ export class HeldSlots {
   readonly #byChannel = new WeakMap<CountedChannel, Slots>()
 
   /** `isWaiting` is true if some of the earlier sends may not have completed. */
-  noteSend(chan: CountedChannel, value: unknown, isWaiting: boolean): void {
+  countSend(chan: CountedChannel, value: unknown, isWaiting: boolean): void {
     const slots = this.#of(chan)
     if (slots.count++ === 0) slots.value = typeof value === 'object' && value !== null ? NaN : value
     else slots.isMixed ||= slots.value !== value

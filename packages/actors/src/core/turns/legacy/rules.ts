@@ -80,7 +80,7 @@ export class ImplicitCleanup {
     if (operation === 'take') return chan === undefined ? !isPending : this.#allowsReceive(chan)
     if (typeof operation === 'object') return !isPending || this.#sparesSleep(operation.sleepMs)
     if (isPending && !this.#sparesSend(chan!)) return false
-    if (operation === 'send') this.noteSend(chan!, value)
+    if (operation === 'send') this.countSend(chan!, value)
     return true
   }
   /** Under a pending cancellation: the same for a send or receive that does not wait. */
@@ -91,9 +91,9 @@ export class ImplicitCleanup {
   allowsAsk(): boolean {
     return this.#scope.isSeen || this.#allowance!.spareOnce('ask')
   }
-  noteSend(chan: CountedChannel, value: unknown): void {
+  countSend(chan: CountedChannel, value: unknown): void {
     // A turn cannot discard its cancellation to free its slots, so their values may differ.
-    if (!chan.isQueue) this.#slots.noteSend(chan, this.#scope.isOfTurn ? null : value, this.#scope.isWaiting)
+    if (!chan.isQueue) this.#slots.countSend(chan, this.#scope.isOfTurn ? null : value, this.#scope.isWaiting)
   }
   /** Notes a receive that does not wait, or a send that was withdrawn. */
   noteFreed(chan: CountedChannel): void {
