@@ -102,7 +102,7 @@ export class HubMembers {
   #expelled: string | null = null
   /** The last reported reason why this node is still joining. */
   #waits: string | undefined
-  #hasWarnedOfVersion = false
+  readonly #warnedOfVersion = new Set<'member' | 'newcomer'>()
 
   constructor(settings: MembershipSettings, deps: HubMembersDeps) {
     this.#deps = deps
@@ -238,13 +238,21 @@ export class HubMembers {
     if (refusal?.reason !== 'found-down' || trusted !== true || peer === undefined) return
     this.step({ kind: 'failed', id: nodeIdOf(peer.name, peer.incarnation), why: 'expelled', reason: refusal.message })
   }
-  /** Warns, once, of a member whose release does not fit. Voters of a release between the two admit both nodes. */
+  /**
+   * Warns once of a newcomer whose release does not fit, and once of such a member: voters of a release between the two
+   * admit both nodes. A node that is still joining gets NodeRefused instead.
+   */
   #warnOfVersion(id: NodeId | undefined, { refusal }: HandshakeFailure): void {
-    if (this.#hasWarnedOfVersion || refusal?.reason !== 'version' || id === undefined) return
-    if (this.#membership.roster?.members.includes(id) !== true) return
-    this.#hasWarnedOfVersion = true
-    const message = `no message can pass between this node and ${nameOf(id)}, a member of its cluster: ${refusal.message}`
-    process.emitWarning(message, 'TroupeWarning')
+    const members = this.#membership.roster?.members
+    if (refusal?.reason !== 'version' || id === undefined || members === undefined) return
+    const role = members.includes(id) ? 'member' : 'newcomer'
+    if (this.#warnedOfVersion.has(role)) return
+    this.#warnedOfVersion.add(role)
+    const problem =
+      role === 'member'
+        ? `no message can pass between this node and ${nameOf(id)}, a member of its cluster`
+        : `node ${nameOf(id)} cannot join`
+    process.emitWarning(`${problem}: ${refusal.message}`, 'TroupeWarning')
   }
   beat(link: Link, bytes: Uint8Array, start: number, end: number): void {
     const nobody = { place: () => false, protocol: () => false }
