@@ -64,7 +64,7 @@ export class Following {
   #wasLost = false
   #dismissals = 0
   #sentEcho = 0
-  /** The `echo` of the latest update. Infinity for an actor of release 0.4, which sends none. */
+  /** The `echo` of the latest update. */
   #receivedEcho = 0
   /** The events received so far; undefined until the actor has answered. */
   history: History | undefined
@@ -179,7 +179,7 @@ export class Following {
     if (mayHaveChanged) this.#isArmed = false
     this.#onUpdate({ events: fresh, missed: !isComplete, changed: mayHaveChanged, out, testedUpTo, mayLackDismissal })
   }
-  /** Returns false if a dismissal was lost, or has skipped a page. An actor of release 0.4 sends no counts. */
+  /** Returns false if a dismissal was lost, or has skipped a page. */
   #countDismissals({ testedUpTo, dismissals, remaining = Infinity }: FeedUpdateWire): boolean {
     const expected = this.#dismissals + (testedUpTo === undefined ? 0 : 1)
     this.#dismissals = dismissals ?? expected

@@ -27,8 +27,8 @@ export interface StoreAccessWire {
   readonly error: string | null
   /** The persistent groups that the thread has spawned, or hosts. */
   readonly groups: readonly string[]
-  /** Those that it has spawned. An earlier release does not say. */
-  readonly spawned?: readonly string[]
+  /** Those that it has spawned. */
+  readonly spawned: readonly string[]
 }
 export async function storeAccess(by: Sends, link: StoreLink): Promise<StoreAccessWire> {
   const error = (await link.check())?.readError ?? null

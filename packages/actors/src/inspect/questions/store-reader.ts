@@ -90,7 +90,7 @@ export class StoreReader {
       const able = answers.filter(({ value }) => value.rank > 0).toSorted((a, b) => score(b) - score(a))
       const [best] = able
       const spawnerOf: Reader['spawnerOf'] = group => {
-        const found = able.find(({ value }) => value.error === null && value.spawned?.includes(group!))
+        const found = able.find(({ value }) => value.error === null && value.spawned.includes(group!))
         return found && { node: found.node, thread: found.thread }
       }
       return {

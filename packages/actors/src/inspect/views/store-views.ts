@@ -171,8 +171,7 @@ export class StoreViews {
       })
       const failing = ask('storedMessages', { query: { failing: true, limit }, maxChars: 0 })
       const ofGroups = Promise.all(groups.map(group => ask('trouble', { group }, group)))
-      // A node of 0.3.0 or earlier does not know this question.
-      const names = ask('storedGroups', null).catch(() => [])
+      const names = ask('storedGroups', null)
       const [{ items }, troubles, stored, ...stuckRuns] = await Promise.all([failing, ofGroups, names, ...stuck])
       return { stuckRuns: stuckRuns.flat(), failing: items, troubles, storedGroups: stored }
     }
