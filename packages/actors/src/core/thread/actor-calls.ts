@@ -29,7 +29,6 @@ import type { Ended } from '../turns/self-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
 import { type CallName, callNames, calls } from './call-table.ts'
 import { hasStopped } from './calls/supervision-calls.ts'
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { answerRequest, type SupervisorRequest } from '../context/supervised-task.ts'
 
 /** Wraps an address in a ref, so that it can be sent as an argument of a call. */
@@ -176,9 +175,6 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   }
   askToEnd(address: Address): void {
     this.#tell(address, 'askToEnd')
-  }
-  askServiceToEnd(goroutine: Address): void {
-    if (goroutine.home < FIRST_REMOTE_THREAD) this.#tell(goroutine, 'askToEnd', 'its service')
   }
   followGoroutine(address: Address, end: object): void {
     this.#tell(address, 'followGoroutine', end)
