@@ -30,6 +30,53 @@ test.for([
   }),
 )
 
+const ADDERS = {
+  'a caller': (world: World, onAdded: () => void) =>
+    Promise.all(Array.from({ length: 500 }, (_, n) => world.run(`new${n}`).ask.start().then(onAdded))),
+  'a parent'(world: World, onAdded: () => void) {
+    const work = deployed.job
+    deployed.job = async (ctx, input) => {
+      if (ctx.key !== 'parent') return await work(ctx, input)
+      for (let n = 0; n < 500; n++) await ctx.start(job, undefined, { key: `new${n}` }).then(onAdded)
+    }
+    return world.run('parent').ask.run()
+  },
+}
+
+test.for(['a caller', 'a parent'] as const)('%s that adds jobs in bulk gives way to the permits of a rate', adder =>
+  inWorld(
+    async world => {
+      const gauge = new Gauge()
+      const limit = { name: 'mail', rate: { count: 1, per: 1_000 } }
+      deployed.job = ctx => ctx.step('work', () => gauge.measure(world, 0), { limit })
+      await addJobs(world, 0, 110)
+      world.sim.store.delay = 5
+      await world.sleep(2_500)
+      await world.sleep(gauge.starts[2]! + 970 - world.sim.now())
+      const startsSeen: number[] = []
+      await ADDERS[adder](world, () => void startsSeen.push(gauge.starts.length))
+      expect(startsSeen.filter(count => count === 3).length).toBeLessThan(150)
+      expect(world.sim.now() - gauge.starts[3]!).toBeLessThan(500)
+    },
+    1,
+    { threads: 0 },
+  ),
+)
+
+test('a parent gets half of the time beside a queue that passes permits on without a pause', () =>
+  inWorld(
+    async world => {
+      deployed.job = ctx => ctx.step('work', () => {}, { limit: { name: 'mail', concurrency: 1 } })
+      world.sim.store.delay = 5
+      await addJobs(world, 0, 200)
+      const startedAt = world.sim.now()
+      await ADDERS['a parent'](world, () => {})
+      expect(world.sim.now() - startedAt).toBeLessThan(1_500)
+    },
+    1,
+    { threads: 0 },
+  ))
+
 test.for([1, 2, 3])('each job of a large backlog gets one permit, through crashes: seed %i', seed =>
   inWorld(async world => {
     deployed.limit = { concurrency: 50 }

@@ -37,13 +37,21 @@ export class World {
   }
 }
 
-export function inWorld(body: (world: World) => Promise<void>, seed = 1): Promise<void> {
+export function inWorld(
+  body: (world: World) => Promise<void>,
+  seed = 1,
+  options: { threads?: number } = {},
+): Promise<void> {
   reset()
-  return simulate(seed, async sim => {
-    const world = new World(sim)
-    await world.open()
-    await body(world)
-  })
+  return simulate(
+    seed,
+    async sim => {
+      const world = new World(sim)
+      await world.open()
+      await body(world)
+    },
+    options,
+  )
 }
 
 /** Resolves when the signal is aborted, as a step does that honors it. */

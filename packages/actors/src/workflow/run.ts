@@ -25,6 +25,7 @@ import {
 } from './journal/journal.ts'
 import { type Ending, Ledger, type Task } from './journal/ledger.ts'
 import { adoptLimit } from './limits/limits.ts'
+import { giveWay } from './limits/start-pacer.ts'
 import { observers } from './observer.ts'
 import { replay, type TryOut, tryOut } from './journal/replay.ts'
 import { Retrace } from './retries/retrace.ts'
@@ -262,7 +263,9 @@ export class Run implements StepOwner, EndingRun {
       this.#decide()
       if (this.#stuck !== undefined) continue
       if (this.ledger.isFull) {
+        const { hasFullBatch } = this.ledger
         await this.catchUp()
+        if (hasFullBatch) await giveWay(store.keyData)
         continue
       }
       const next = this.#takeOutcome()

@@ -35,6 +35,9 @@ const BULK_DELAY_SHARE = 1 / 2
 const HURRIED_FOR_MS = 3_000
 const HURRIED_DELAY_MS = 5
 const MIN_HURRIED_ROOM = 32
+/** After `noteHurry`, adders of jobs give way for this long: in all for half of the time, and MAX_YIELD_MS in a row. */
+const YIELD_MS = 50
+const MAX_YIELD_MS = 250
 /** Joining transactions may be waiting for a key. So for each operation at the store, at most so many count as load. */
 const JOINING_PER_OPERATION = 2
 /** An ask with this little time left may expire before the gate looks again, as a poll can be late. */
@@ -81,6 +84,9 @@ export class StoreGate implements QueueObserver {
   readonly #sent = new Set<SentBatch>()
   #failedAt = -Infinity
   #hurriedUntil = -Infinity
+  #yieldsUntil = -Infinity
+  /** When adders will have worked as long as they have given way. */
+  #yieldRepaidAt = -Infinity
   #passes = 0
   /** How many of those have gone to asks. */
   #served = 0
@@ -112,9 +118,19 @@ export class StoreGate implements QueueObserver {
     if (!this.isHurried) return this.#limit.fitting(BULK_DELAY_SHARE * QUEUE_MS)
     return Math.max(MIN_HURRIED_ROOM, Math.min(this.#limit.operations, this.#limit.fitting(HURRIED_DELAY_MS)))
   }
-  /** Keeps bulk work short for the next seconds. */
+  /** For how much longer those who add jobs in bulk should give way. It is 0 or less if they need not. */
+  get yieldMs(): number {
+    return this.#yieldsUntil - this.#core.platform.now()
+  }
+  /** Keeps bulk work short for the next seconds, and makes adders give way now. */
   noteHurry(): void {
-    this.#hurriedUntil = this.#core.platform.now() + HURRIED_FOR_MS
+    const now = this.#core.platform.now()
+    this.#hurriedUntil = now + HURRIED_FOR_MS
+    const addedMs = YIELD_MS - Math.max(0, this.#yieldsUntil - now)
+    const repaidAt = Math.max(now, this.#yieldRepaidAt) + 2 * addedMs
+    if (repaidAt > now + MAX_YIELD_MS + YIELD_MS) return
+    this.#yieldsUntil = now + YIELD_MS
+    this.#yieldRepaidAt = repaidAt
   }
   /** Makes an ask wait for its `leave`. Call it only while the gate is active. */
   enter(entrant: Entrant, until: number): void {

@@ -37,6 +37,8 @@ export type Ending = Pick<JournalEntry, 'status' | 'value' | 'error'>
 export class Ledger {
   /** The open entries, by index. */
   readonly tasks: Map<number, Task> = new Map()
+  /** True if the next commit starts as many children as a thread should store at once while permits are passed on. */
+  hasFullBatch = false
   readonly #store: RunStore
   /** The entries from the store whose calls have not been made yet, by `keyOfCall`. */
   readonly #unclaimed = new Map<string, Task>()
@@ -46,6 +48,7 @@ export class Ledger {
   #entries: number
   #ended: number
   #unsavedChars = 0
+  #unsavedChildren = 0
 
   constructor(store: RunStore, { open, ended }: Journal) {
     this.#store = store
@@ -64,7 +67,8 @@ export class Ledger {
   }
   /** True if the next commit is large enough. The run then commits before it changes more. */
   get isFull(): boolean {
-    return this.#rows.size + this.#changed.size >= MAX_UNSAVED_ROWS || this.#unsavedChars >= MAX_UNSAVED_CHARS
+    const rows = this.#rows.size + this.#changed.size
+    return this.hasFullBatch || rows >= MAX_UNSAVED_ROWS || this.#unsavedChars >= MAX_UNSAVED_CHARS
   }
 
   /** Returns the stored entry of a call, if there is one. */
@@ -90,6 +94,13 @@ export class Ledger {
   /** Notes that an open entry has changed. */
   touch(task: Task): void {
     this.#changed.add(task)
+  }
+
+  /** Notes that the next commit starts the task's child. */
+  addChild(task: Task): void {
+    const { gate } = this.#store.keyData.thread
+    this.touch(task)
+    if (++this.#unsavedChildren >= gate.bulkRoom && gate.isHurried) this.hasFullBatch = true
   }
 
   /** Reports with the next commit that an entry needs attention, until it ends. */
@@ -144,7 +155,8 @@ export class Ledger {
     for (const [name, text] of this.#rows) keyData.setRow(name, text)
     this.#changed.clear()
     this.#rows.clear()
-    this.#unsavedChars = 0
+    this.#unsavedChars = this.#unsavedChildren = 0
+    this.hasFullBatch = false
     state.finished = this.#ended
     state.steps = []
     for (const task of this.tasks.values()) if (state.steps.push(toOpenStep(task)) === MAX_SHOWN_STEPS) break

@@ -36,6 +36,8 @@ import { retryLogOf } from '../../core/turns/overload/retry-log.ts'
 const PRELOAD_MS = 1_000
 /** From this many waiters on, a limiter saves each round trip that it can, as the store may be busy with more. */
 const LONG_QUEUE = 100
+/** Adders give way this long before a rate frees a permit, so that their latest batch is stored by then. */
+const CLEAR_WAY_MS = 40
 /** How many requests of a backlog one commit takes. The grants of that moment wait for this commit. */
 const INTAKE_REQUESTS = 1_000
 /** After this time without an answer, an offer becomes a stored grant. */
@@ -229,8 +231,11 @@ export class LimiterHost implements LimiterDeps {
   #setTimer(due: number, now: number): void {
     const { keyData } = this.#store
     this.#timer?.cancel()
-    const cancel = keyData.core.later(Math.max(1, due - now), () => {
+    // a first timer makes adders give way, and its `advance` sets the second
+    const leadMs = due - now > CLEAR_WAY_MS ? CLEAR_WAY_MS : 0
+    const cancel = keyData.core.later(Math.max(1, due - now - leadMs), () => {
       this.#timer = undefined
+      if (due === this.#limiter?.rateFreeAt) keyData.thread.gate.noteHurry()
       if (!keyData.isShared && keyData.core.phase.startsBackgroundWork) this.#transact(() => this.#advance())
     })
     this.#timer = { due, cancel }

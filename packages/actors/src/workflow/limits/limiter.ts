@@ -113,10 +113,14 @@ export class Limiter {
     if (!this.queue.hasWaiters) return Math.min(offersDue, this.obsoleteAt)
     // a permit is free while the next waiter's row is read, and a crash would end that read
     if (this.#freePermits(now) > 0) return now + REPEAT_OFFERS_AFTER_MS
-    const { rate } = effectiveSettings(state)
-    const rateFreeAt = this.#freeByRate() > 0 ? Infinity : (state.starts[0]?.[1] ?? Infinity) + rate!.per
     const { heldUntil = 0 } = state
-    return Math.min(offersDue, now + WAKE_EVERY_MS, heldUntil > now ? heldUntil : rateFreeAt)
+    return Math.min(offersDue, now + WAKE_EVERY_MS, heldUntil > now ? heldUntil : this.rateFreeAt)
+  }
+
+  /** When the rate frees its next permit. Infinity if it has one, or waits for the report of a start. */
+  get rateFreeAt(): number {
+    const { state } = this.#deps
+    return this.#freeByRate() > 0 ? Infinity : (state.starts[0]?.[1] ?? Infinity) + effectiveSettings(state).rate!.per
   }
 
   /** From when a new limiter would decide the same, so that this one can be deleted. */

@@ -57,7 +57,7 @@ export function startChild(store: RunStore, ledger: Ledger, task: Task, earlier?
     throw new InvalidCall('the run would wait for itself')
   entry.child = child
   warnIfMissing(store.keyData, child)
-  ledger.touch(task)
+  ledger.addChild(task)
   if (earlier?.child?.key === child.key) {
     const again = earlier.sharesChild ? { ...start, keepsInput: true } : start
     return ledger.defer(() => store.tell(child, RETRY_CHILD, again, earlier.isUndone === true), text.length)
