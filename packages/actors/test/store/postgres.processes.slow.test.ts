@@ -71,22 +71,17 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
   const startProxy = (): Promise<TcpProxy> => proxyTo(server.port)
 
   test('the renewal of a lease goes before a backlog of statements', async () => {
-    const store = await open(server.url)
-    let answered = 0
-    const backlog = Array.from({ length: 200 }, () => store.processes.beats('c').then(() => answered++))
-    await backlog[0]
-    await store.processes.renew({
-      id: 'p',
-      cluster: 'c',
-      pid: '1',
-      beat: 1,
-      isAlone: true,
-      now: Date.now(),
-      remove: [],
-    })
-    const answeredBefore = answered
-    await Promise.all(backlog)
-    expect(answeredBefore).toBeLessThan(100)
+    const schema = newSchema()
+    const { processes } = await open(server.url, { schema })
+    const unlock = await openTransaction(server.url, `lock table ${schema}.process`)
+    const backlog = Array.from({ length: 200 }, () => processes.beats('c'))
+    const renewal = { id: 'p', cluster: 'c', pid: '1', beat: 1, isAlone: true, now: Date.now(), remove: [] }
+    const renewed = processes.renew(renewal)
+    // no statement can end yet, so only one that passes the backlog gets a spare connection
+    const renewals = `select from pg_stat_activity where query like 'call "${schema}".renew_process%'`
+    await expect.poll(() => sql(server.url, renewals), PATIENTLY).toHaveLength(1)
+    await unlock()
+    await Promise.all([renewed, ...backlog])
   })
 
   describe('directly, in a database that sorts by language', () => {
