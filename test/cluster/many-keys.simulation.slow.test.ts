@@ -173,6 +173,7 @@ describe('keys that are awake', () => {
       const links = cluster.names.flatMap(from =>
         cluster.names.filter(to => to !== from).map(to => [from, to] as const),
       )
+      // a message that misses an opening waits for the next, so a link is sometimes silent for 600 ms
       let isDone = false
       const calls = burst()
         .then(burst)
@@ -180,7 +181,7 @@ describe('keys that are awake', () => {
         .finally(() => (isDone = true))
       for (; !isDone; await a.sleep(0.5)) {
         for (const link of links) cluster.cut(...link)
-        await a.sleep(140)
+        await a.sleep(200)
         for (const link of links) cluster.mend(...link)
       }
       await calls

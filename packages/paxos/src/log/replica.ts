@@ -512,8 +512,12 @@ export class Replica<Command, Reply> {
   /** True if the round lacks an answer that the leader's term depends on, from a host that answers in other logs. */
   get #awaitsBusyHost(): boolean {
     if (this.#quiescence === undefined || !this.#election.isFollowing) return false
-    const needed = this.#leadership.ballot === undefined && this.leader !== undefined ? [this.leader] : this.voters
-    return needed.some(member => this.#election.answerOf(member) === undefined && this.#isHostAlive(member, 0.5))
+    const { leader } = this
+    const isFollower = this.#leadership.ballot === undefined && leader !== undefined
+    // a leader that steps down is replaced for sure, so it bears a whole timeout of silence
+    const isAwaited = (member: string): boolean =>
+      this.#election.answerOf(member) === undefined && this.#isHostAlive(member, isFollower ? 0.5 : 1)
+    return isFollower ? isAwaited(leader) : this.voters.some(isAwaited)
   }
   #isHostAlive(member: string | undefined, withinTimeouts: number): boolean {
     const { silenceOf, electionTimeout } = this.#options
