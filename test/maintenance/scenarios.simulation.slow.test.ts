@@ -370,12 +370,35 @@ test.for([true, false])(
       const [onA, onB] = [await open('a'), await open('b')]
       for (const ref of [onA, onB, onB, onA]) await ref.ask.add()
       expect(await s.on('c').deleteReplicated('plain')).toEqual({ deleted: 1 })
-      await expect(onA.ask.add()).rejects.toMatchObject({ code: 'no-quorum' })
+      await expect(onA.ask.add()).rejects.toThrow('plain: this group has been deleted')
       const onC = await open('c')
       const counts: number[] = []
       for (const ref of [onC, onB, onA, onC, onB, onA]) counts.push(await ref.ask.add())
       expect(counts).toEqual([1, 2, 3, 4, 5, 6])
     }),
+)
+
+test.for([true, false])('calls that meet a deletion say so (durable: %s)', durable =>
+  withKeys(
+    async s => {
+      const [group, keys] = [await s.on('b').spawn(replicated(tally, { name: 'plain', durable })), await s.open('b')]
+      const errors = new Set<string>()
+      let isCalling = true
+      const callers = [group, keys.at('k0'), keys.at('k0'), keys.at('k1')].map(async ref => {
+        for (; isCalling; await s.sleep(1)) await ref.ask.add().catch(({ message }: Error) => errors.add(message))
+      })
+      await s.sleep(100)
+      for (const name of ['plain', 'tally']) await s.on('c').deleteReplicated(name)
+      await s.sleep(100)
+      isCalling = false
+      await Promise.all(callers)
+      expect(errors).toContain('plain: this group has been deleted')
+      expect(errors).toContain('tally/k0: this group has been deleted')
+      // a proxy that has never found a replica cannot tell which group of the name it was meant to call
+      expect([...errors].filter(text => !/(has|may have) been (deleted|replaced)/.test(text))).toEqual([])
+    },
+    { durable },
+  ),
 )
 
 test('the progress of a rebalance counts down once, although it takes several plans', () =>

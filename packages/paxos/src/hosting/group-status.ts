@@ -32,6 +32,7 @@ import {
 import type { ReplicaBehavior } from './replica-actor.ts'
 import type { ReplicaReport } from './replica-report.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { askStore } from './storage/store-queries.ts'
 import { namesFrom } from './storage/stored-values.ts'
 
 type By = Pick<Context, 'lookup'>
@@ -161,6 +162,14 @@ export async function findReplicas(
   await Promise.race([enough.promise, Promise.allSettled(all)])
   if (startsStored) await select({ all: settled(Promise.allSettled(all)), late: after(STRAGGLER_WAIT_MS) })
   return distinct(found.flat())
+}
+/** Resolves with true if a node that answers knows that the spec's group was deleted. */
+export async function wasDeleted(by: By, spec: ReplicaSpec): Promise<boolean> {
+  const answers = nodesOf(by).map(async name => {
+    const onNode = (await findNodeReplicas(by, name))?.with({ deadline: deadlineFor(by) })
+    return onNode && (await askStore(onNode, { for: 'deleted', spec }))
+  })
+  return (await Promise.allSettled(answers)).some(one => one.status === 'fulfilled' && one.value === true)
 }
 const isMajority = (found: readonly RunningReplica[]): boolean =>
   found.length * 2 > (found[0]?.seat.founders.length ?? 0)

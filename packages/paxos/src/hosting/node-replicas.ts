@@ -77,6 +77,8 @@ export interface RegistryState {
   dataNodes?: StoredDataNodes
   /** The groups that were deleted, cached after the first read. */
   deletions?: readonly Deletion[]
+  /** The first founders of the groups without a disk that were deleted here. */
+  deletedFounders?: Set<string>
   flags?: NodeFlags
   /** The pauses of tells between groups that running backups hold on this node. Created by the first backup. */
   pauses?: Pauses

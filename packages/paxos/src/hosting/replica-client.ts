@@ -61,7 +61,7 @@ import {
 } from './client/expiry.ts'
 import type { CallResult, Command } from './machine/command.ts'
 import { GroupRefused } from './group-errors.ts'
-import { findOrStartReplicas } from './group-status.ts'
+import { findOrStartReplicas, wasDeleted } from './group-status.ts'
 import { noteContact, threadSilence } from './liveness.ts'
 import { noteRoundTrip, releasePermit, tryPermit, yieldPermit } from './client/permits.ts'
 import {
@@ -84,6 +84,7 @@ import { parkSession, resumeSession } from './client/parked-sessions.ts'
 import { admit, maxInFlight, paceTells, tryShed } from './client/overload.ts'
 import type { CallKind } from './client/window.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
+import type { ReplicaSpec } from './replica-spec.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
 export const CALL = ''
@@ -293,10 +294,8 @@ export const groupProxy = behavior(import.meta, {
       const { state } = ctx
       state.isSearching = false
       const fresh = updateContacts(ctx, found)
-      // the key may have been deleted, and only a new forwarder asks its shard to create it again
-      if (found.length === 0) return state.isKeyed ? stopForwarder(ctx) : undefined
-      if (!found.some(({ seat }) => seat.founders[0] === state.founder))
-        followFounding(ctx, found[0]!.seat.founders[0]!)
+      if (found.length === 0) return handleAbsence(ctx)
+      if (!found.some(({ seat }) => seat.founders[0] === state.spec?.founders[0])) followFounding(ctx, found[0]!.seat)
       state.isKeyed ||= found[0]!.seat.options.isKeyed === true
       state.readonly = new Set(found[0]!.readonly)
       if (state.isKeyed || hasUnsentStaleRead(state)) scheduleFlush(ctx)
@@ -340,20 +339,31 @@ declareTraits(groupProxy, {
   expendable: ['answers', 'settled'],
 })
 
+/** Handles a search that has found no replica, as after a deletion. */
+function handleAbsence(ctx: ProxyContext): void {
+  const { state } = ctx
+  const { spec } = state
+  // only a new forwarder asks the key's shard to create it again
+  if (state.isKeyed) stopForwarder(ctx)
+  if (spec === undefined || state.fate !== undefined) return
+  void wasDeleted(ctx, spec).then(isDeleted => isDeleted && state.spec === spec && (state.fate = 'deleted'))
+}
 function stopForwarder(ctx: ProxyContext): void {
   const forwarder = keyForwarderOf(ctx)
   if (forwarder !== undefined) stopIfIdle(ctx, forwarder).catch(() => {}) // the system is closing
 }
 /** Starts a new session if the group was deleted and created again, as the old numbers may now be another client's. */
-function followFounding(ctx: ProxyContext, founder: string): void {
+function followFounding(ctx: ProxyContext, spec: ReplicaSpec): void {
   const { state } = ctx
-  const isReplaced = state.founder !== undefined
-  state.founder = founder
+  const isReplaced = state.spec !== undefined
+  state.spec = spec
   if (!isReplaced) return
+  state.fate ??= 'replaced by a new group of this name'
   for (const call of state.deferred.values()) fail(ctx, call)
   state.deferred.clear()
   state.receivedReplies = []
   renewSession(ctx, 0, false)
+  state.fate = undefined
 }
 
 /** Returns the ms for which the leader has been silent. That of a key is judged by its whole thread, for a while. */

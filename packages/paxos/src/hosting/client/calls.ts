@@ -10,6 +10,7 @@ import type { Permit } from '@troupe/actors/internal'
 import type { Ballot } from '../../ballot.ts'
 import type { GroupRefused } from '../group-errors.ts'
 import type { ReplicaEndpoint } from '../replica-messages.ts'
+import type { ReplicaSpec } from '../replica-spec.ts'
 import { Window } from './window.ts'
 
 type Congestion = ReturnType<typeof congestion>
@@ -89,8 +90,10 @@ export interface ProxyState {
   incarnation: number
   /** The session's id; 0 until one is open. `isOpening` keeps the proxy from requesting a second one. */
   session: number
-  /** The first founder of the group that has the session. A group of the same name may be created after a deletion. */
-  founder: string | undefined
+  /** A replica's spec of the group that has the session. A group of the same name may be created after a deletion. */
+  spec: ReplicaSpec | undefined
+  /** Set if the group of `spec` has ended for good: how. */
+  fate: 'deleted' | 'replaced by a new group of this name' | undefined
   isOpening: boolean
   /** When the proxy last requested a session, in ms by `clock`. */
   openingAt: number
@@ -182,7 +185,8 @@ export function initialProxyState(group: string): ProxyState {
     ruledOut: new Map(),
     incarnation: 0,
     session: 0,
-    founder: undefined,
+    spec: undefined,
+    fate: undefined,
     isOpening: false,
     openingAt: 0,
     next: 1,

@@ -1,11 +1,12 @@
 // Gives up the calls of a group proxy shortly before their deadlines, so that a caller gets a reason and not a bare timeout.
 //
 // Invariants:
-// - An ask that has only waited behind others, while the group answers those, fails with Expired. Any other gets NoQuorum.
+// - An ask that has only waited behind others, while the group answers those, fails with Expired. Any other gets NoQuorum,
+//   or GroupRefused if the group has been deleted.
 // - A write that has a number keeps it, and is sent without its command.
 import type { Expired } from '@troupe/actors'
 import { clock } from '@troupe/actors/hosting'
-import { NoQuorum } from '../group-errors.ts'
+import { GroupRefused, NoQuorum } from '../group-errors.ts'
 import type { PendingWrite, ProxyContext, ProxyState, WaitingCall } from './calls.ts'
 import { reportGivenUp } from './lost-tells.ts'
 import { expiredInQueue, noteExpiry } from './overload.ts'
@@ -30,21 +31,22 @@ function giveUpAt(
   return Math.min(until, Math.max(startedAt, writtenAt) + STALL_TIMEOUT_MS - DEADLINE_MARGIN_MS)
 }
 
-/** Fails a call with NoQuorum. A tell becomes a dead letter. */
+/** Fails a call that the group has not answered. A tell becomes a dead letter. */
 export function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): void {
   const { reply, startedAt, open, arrived } = call
   const until = call.command === undefined ? call.until : giveUpAt(ctx.state, call)
-  const { group, contacts, isCutOff } = ctx.state
+  const { group, contacts, isCutOff, fate, spec } = ctx.state
   const seen =
     contacts.length === 0
-      ? 'none is known here'
+      ? `none is known here${spec === undefined ? ', so it may have been deleted' : ''}`
       : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : NO_LEADER}`
   arrived?.resolve()
   if (reply === undefined && call.command === undefined) return
-  const error = new NoQuorum(
-    { group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen },
-    open === undefined ? 'no' : 'unknown',
-  )
+  const ran = open === undefined ? 'no' : 'unknown'
+  const error =
+    fate === undefined
+      ? new NoQuorum({ group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen }, ran)
+      : new GroupRefused(`${group}: this group has been ${fate}`, false, ran)
   if (reply === undefined) reportGivenUp(ctx, call, error)
   else reply.reject(error)
 }

@@ -6,11 +6,11 @@ import { perThread } from '@troupe/actors/hosting'
 import { isIdle, type ProxyContext, type ProxyState } from './calls.ts'
 
 const MAX_PARKED_SESSIONS = 10_000
-const parkedOf = perThread(() => new Map<string, Pick<ProxyState, 'session' | 'next' | 'founder'>>())
+const parkedOf = perThread(() => new Map<string, Pick<ProxyState, 'session' | 'next' | 'spec'>>())
 
 export function parkSession(ctx: ProxyContext): void {
-  const [parked, { group, isKeyed, session, next, founder }] = [parkedOf(ctx), ctx.state]
-  if (isKeyed && session !== 0 && isIdle(ctx.state)) parked.set(group, { session, next, founder })
+  const [parked, { group, isKeyed, session, next, spec }] = [parkedOf(ctx), ctx.state]
+  if (isKeyed && session !== 0 && isIdle(ctx.state)) parked.set(group, { session, next, spec })
   if (parked.size > MAX_PARKED_SESSIONS) parked.delete(parked.keys().next().value!)
 }
 export function resumeSession(ctx: ProxyContext): void {

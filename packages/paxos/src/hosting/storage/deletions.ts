@@ -54,7 +54,13 @@ export async function applyDeletions(state: RegistryState, all: readonly Deletio
   store.setNote(DELETIONS_NAME, { all: state.deletions })
   await store.sync()
 }
-export async function stopReplicas({ running }: RegistryState, test: (spec: ReplicaSpec) => boolean): Promise<void> {
+/** True if this node knows that the spec's group was deleted, even if another one has its name by now. */
+export function knowsOfDeletion(state: RegistryState, spec: ReplicaSpec): boolean {
+  return spec.isDurable ? isDeleted(deletionsOf(state), spec) : state.deletedFounders?.has(spec.founders[0]!) === true
+}
+export async function stopReplicas(state: RegistryState, test: (spec: ReplicaSpec) => boolean): Promise<void> {
+  const { running } = state
   const replicas = [...running.values()].flatMap(members => [...members.values()].filter(({ seat }) => test(seat)))
+  for (const { seat } of replicas) if (!seat.isDurable) (state.deletedFounders ??= new Set()).add(seat.founders[0]!)
   await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))
 }

@@ -5,7 +5,7 @@ import type { Context, Ref } from '@troupe/actors'
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
 import type { Stored } from '../../log/storage.ts'
-import { belongsTo, stopReplicas } from './deletions.ts'
+import { belongsTo, knowsOfDeletion, stopReplicas } from './deletions.ts'
 import { type Inventory, inventoryOf } from './inventory.ts'
 import { type NodeData, type NodeDataUpdate, updateNodeData } from './node-data.ts'
 import type { RegistryState } from '../node-replicas.ts'
@@ -30,6 +30,7 @@ export type StoreQuery =
   | { readonly for: 'inventory'; readonly groups: readonly string[] | undefined }
   | { readonly for: 'schedule'; readonly group?: string }
   | { readonly for: 'stop'; readonly group: string }
+  | { readonly for: 'deleted'; readonly spec: ReplicaSpec }
   | { readonly for: 'logs'; readonly group: string }
   | ({ readonly for: 'data nodes' } & NodeDataUpdate)
   | ({ readonly for: 'pause' } & PauseRequest)
@@ -40,6 +41,8 @@ interface Answers {
   inventory: Inventory
   /** Stops the replicas without a disk of a group and its keys, which deletes them. */
   stop: void
+  /** True if the spec's group was deleted. A node of 0.7.0 answers with the query. */
+  deleted: boolean | object
   schedule: ScheduledStart[]
   /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined
@@ -88,6 +91,8 @@ export async function answerQuery(
         registryState,
         spec => !spec.isDurable && belongsTo(query.group, spec.group, spec.options),
       )
+    case 'deleted':
+      return knowsOfDeletion(registryState, query.spec)
     case 'data nodes':
       return await updateNodeData(by, registryState, query)
     case 'inventory':
