@@ -53,7 +53,7 @@ export class RecalledServices {
   }
 
   /** Notes that a handler or hook has sent on a channel. The channel's status carries that to the service's thread. */
-  noteSend(sender: Cell, chan: Chan): void {
+  recallReader(sender: Cell, chan: Chan): void {
     if (!this.isActive || sender.extra?.run !== undefined || isWanted(chan)) return
     const isForOthers = (turn: Turn): boolean => {
       const caller = turn.sender?.present as Cell | undefined

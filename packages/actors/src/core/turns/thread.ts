@@ -45,7 +45,7 @@ export interface TurnThread extends ActorThread {
   readonly stateChecks: ActorThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   readonly closeStages: {
     trackShields(cell: Cell, isOpen: boolean): void
-    readonly recalls: { noteSend(sender: Cell, chan: object): void; isOnCall(cell: Cell): boolean }
+    readonly recalls: { recallReader(sender: Cell, chan: object): void; isOnCall(cell: Cell): boolean }
   }
   /** The work that is under way on this thread. Its actors may have moved since. */
   readonly work: Set<Work>
