@@ -1,6 +1,6 @@
 // What has been found wrong with the homes of channels, each as the shortest scenario that shows it: homes that cannot
 // go or take odd things along, closes that are not known everywhere, what is under way through a thread that is lost.
-import { after, type Channel, type Receiver, select } from '@troupe/actors'
+import { after, type Receiver, select } from '@troupe/actors'
 import { afterEach, describe, expect, test } from 'vitest'
 import { leaveChannels } from '../../src/core/channels/moves/relocation.ts'
 import { atHomes, chanOf, type Cores, onCores } from './cores.ts'
@@ -201,9 +201,8 @@ test('who has something under way to the home that has come hears of it when the
   expect(broken).toBeGreaterThan(0)
 })
 
-describe.each([0, 4])("a retiring thread's home with capacity %i survives", capacity => {
-  /** Retires thread 1, and lets `use` run on thread 0's end while the home is on its way to the successor, thread 2. */
-  const whileHomeTravels = (use: (cores: Cores, end: Channel<number>) => Promise<unknown>): Promise<void> =>
+describe.each([0, 4])("a retiring thread's home with capacity %i", capacity => {
+  test.each(['a send', 'an end'])('survives %s that reaches the successor ahead of it', first =>
     onCores(async cores => {
       const end = cores.give(cores.channel<number>(1, { capacity }), 0)
       await cores.sim.sleep(10)
@@ -212,12 +211,10 @@ describe.each([0, 4])("a retiring thread's home with capacity %i survives", capa
       const releases: (() => void)[] = []
       channels.move = (...args) => (releases.push(cores.hold(1, 2)), move(...args))
       while (releases.length === 0) await Promise.all([leaveChannels(channels, 2), cores.sim.sleep(10)])
-      const sent = use(cores, end)
+      const sent = (first === 'a send' ? end : cores.give(end, 2)).send(7)
       await cores.sim.sleep(10)
       releases[0]!()
       expect(await Promise.all([end.receive(), sent])).toEqual([{ value: 7 }, undefined])
-    })
-
-  test('a send that reaches the successor first', () => whileHomeTravels((_, end) => end.send(7)))
-  test('an end that reaches the successor first', () => whileHomeTravels((cores, end) => cores.give(end, 2).send(7)))
+    }),
+  )
 })
