@@ -1,4 +1,5 @@
 // What `api.dismiss` does to the tells and streamed replies of a revoked session, and of a valid one of the same user.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -6,21 +7,27 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createSystem, node, type Ref, type System, thread } from '@troupe/actors'
+import { behavior, createSystem, node, pool, type Ref, type System, takes, thread } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { door, gateway } from '@troupe/actors/http'
 import { simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { WebSocket } from 'ws'
+import { z } from 'zod'
 import { room, said, textOf, user, vault } from './network-actors.ts'
 
-/** Where a revocation shows. The middleware removes the token, so that `identify` sees only its verdict. */
-type Login = 'identify' | 'async identify' | 'middleware' | 'rule'
+/**
+ * Where a revocation shows. The middleware removes the token, so that `identify` sees only its verdict: in a header, or
+ * with `'async context'` in an AsyncLocalStorage.
+ */
+type Login = 'identify' | 'async identify' | 'middleware' | 'async context' | 'rule'
 const TRANSPORTS = ['http', 'websocket', 'local'] as const
 
 const hosts: Record<string, (system: System) => Promise<Ref<typeof vault>>> = {
   'this thread': system => system.spawn(vault, undefined, { on: thread(0) }),
   'another thread': system => system.spawn(vault, undefined, { on: thread(1) }),
+  'a pool': system => system.spawn(pool(vault, { size: 1 }), undefined, { on: thread(0) }),
   'a shard': async system => (await system.spawn(sharded(vault))).at('a'),
 }
 
@@ -34,9 +41,15 @@ async function open(login: Login, transport: (typeof TRANSPORTS)[number], host =
   system.on('log', ({ text }) => seen.log.push(text))
   const ref = await hosts[host]!(system)
   const revoked = new Set<unknown>()
+  const loggedIn = new AsyncLocalStorage<string>()
+  /** The status with which the middleware, or else `identify`, answers everyone. */
+  const outage = { status: 0 }
+  const hasMiddleware = login === 'middleware' || login === 'async context'
   const find = ({ headers }: Request) => {
     seen.checks++
+    if (login === 'async context') return loggedIn.getStore() === undefined ? undefined : user('ann')
     if (login === 'middleware') return user(headers.get('x-user')!)
+    if (outage.status !== 0) return new Response(null, outage)
     return login !== 'rule' && revoked.has(headers.get('authorization')) ? undefined : user('ann')
   }
   const allow = login === 'rule' ? () => revoked.size === 0 : user
@@ -48,11 +61,12 @@ async function open(login: Login, transport: (typeof TRANSPORTS)[number], host =
     identify: login === 'async identify' ? request => sleep(5).then(() => find(request)) : find,
   })
   const server = createServer((request, response) => {
-    if (login !== 'middleware') return api.node(request, response)
+    if (!hasMiddleware) return api.node(request, response)
+    if (outage.status !== 0) return void response.writeHead(outage.status).end()
     if (revoked.has(request.headers.authorization)) return void response.writeHead(401).end()
     delete request.headers.authorization
     request.headers['x-user'] = 'ann'
-    api.node(request, response)
+    loggedIn.run('ann', api.node, request, response)
   })
   await once(server.on('upgrade', api.upgrade).listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => server.close().closeAllConnections())
@@ -76,7 +90,7 @@ async function open(login: Login, transport: (typeof TRANSPORTS)[number], host =
     ref.tell.block(release.receiver)
     return () => release.close()
   }
-  return { ref, api, url, seen, pageOf, revoke, block }
+  return { ref, api, url, seen, outage, pageOf, revoke, block }
 }
 type Page = Awaited<ReturnType<Awaited<ReturnType<typeof open>>['pageOf']>>
 
@@ -89,11 +103,17 @@ const confirmed = (page: Page): Promise<unknown> =>
 const allValues = (count: number): string[] => Array.from({ length: count }, (_, at) => `${at} ${textOf(2_000)}`)
 
 describe.each(TRANSPORTS)('by %s', transport => {
-  const logins = ['identify', 'async identify', ...(transport === 'local' ? [] : ['middleware'])] as Login[]
+  const logins = [
+    'identify',
+    'async identify',
+    ...(transport === 'local' ? [] : ['middleware', 'async context']),
+  ] as Login[]
 
   test.each([
     ...logins.map(login => [login, 'this thread'] as const),
-    ...(transport === 'http' ? (['another thread', 'a shard'] as const).map(host => ['identify', host] as const) : []),
+    ...(transport === 'http'
+      ? (['another thread', 'a pool', 'a shard'] as const).map(host => ['identify', host] as const)
+      : []),
   ])('confirmed tells become dead letters only for the session that %s refuses, on %s', async (login, host) => {
     const { ref, seen, pageOf, revoke, block } = await open(login, transport, host)
     const pages = { phone: await pageOf('phone'), laptop: await pageOf('laptop') }
@@ -122,6 +142,79 @@ describe.each(TRANSPORTS)('by %s', transport => {
     expect(values).toEqual(allValues(300))
     await expect(Array.fromAsync(lost)).rejects.toThrow('cut off')
   })
+})
+
+test.each([
+  ['identify', 503],
+  ['middleware', 429],
+] as const)('while %s answers with %d, tells wait for its verdict', async (login, status) => {
+  const { ref, seen, outage, pageOf, revoke, block } = await open(login, 'http')
+  const release = block()
+  for (const session of ['phone', 'laptop']) {
+    const page = await pageOf(session)
+    page.tell.note(session)
+    await confirmed(page)
+  }
+  outage.status = status
+  revoke('phone')
+  await sleep(20)
+  const before = seen.checks
+  outage.status = 0
+  await expect.poll(() => seen.checks, { timeout: 3_000 }).toBeGreaterThanOrEqual(before + (status === 429 ? 3 : 2))
+  release()
+  expect(await ref.ask.ran()).toEqual(['laptop'])
+})
+
+test.each(['middleware', 'async context'] as const)(
+  'a WebSocket that has passed the %s runs nothing for a dismissed caller',
+  async login => {
+    const { ref, url, revoke } = await open(login, 'http')
+    const connect = async () => {
+      const socket = new WebSocket(`${url.replace('http', 'ws')}/all.feeds`, { headers: { authorization: 'phone' } })
+      onTestFinished(() => socket.terminate())
+      await once(socket, 'message')
+      return async (message: object): Promise<unknown> => {
+        socket.send(JSON.stringify(message))
+        return JSON.parse(String((await once(socket, 'message'))[0]))
+      }
+    }
+    const [calling, silent] = [await connect(), await connect()]
+    expect(await calling({ of: 1, path: '/vault/note', args: ['early'] })).toMatchObject({ event: 'reply' })
+    revoke('phone')
+    const reconnect = { event: 'again', data: 0 }
+    expect(await calling({ of: 2, path: '/vault/note', args: ['late'] })).toEqual(reconnect)
+    expect(await silent({ of: 1, path: '/room/said' })).toEqual(reconnect)
+    expect(await ref.ask.ran()).toEqual(['early'])
+  },
+)
+
+export const thinker = behavior(import.meta, {
+  name: 'dismissed-thinker',
+  state: () => ({ begun: 0 }),
+  handlers: {
+    think: takes(z.int(), (ctx, ms) => (ctx.state.begun++, sleep(ms, 'thought', { signal: ctx.signal }))),
+    begun: ctx => ctx.state.begun,
+  },
+  options: { think: { cancellable: true }, begun: { readonly: true, interleave: true } },
+})
+
+test.each([
+  ['laptop', 'thought'],
+  ['phone', 'aborted'],
+])('when the phone is revoked, a running cancellable write of the %s ends with %s', async (authorization, outcome) => {
+  const system = await createSystem({ threads: 0 })
+  onTestFinished(() => system.close())
+  const ref = await system.spawn(thinker)
+  let revoked = ''
+  const identify = ({ headers }: Request) => (headers.get('authorization') === revoked ? undefined : user('ann'))
+  const api = gateway(system, { it: door(ref, { calls: ['think'], allow: user }) }, { identify })
+  const reply = client(api, { headers: () => ({ authorization }) }).it.ask.think(
+    authorization === 'phone' ? 60_000 : 300,
+  )
+  await expect.poll(() => ref.ask.begun(), { interval: 5 }).toBe(1)
+  revoked = 'phone'
+  api.dismiss(user, () => true)
+  expect(await reply.catch((error: { code: string }) => error.code)).toBe(outcome)
 })
 
 test("a door's rule that now refuses the caller ends its tell and its stream", async () => {

@@ -41,7 +41,7 @@ import { closingDown, Denied, notFound, problemAnswer, problemOf } from './probl
 import { Sockets } from './feeds/sockets.ts'
 import { ReplyStream, STREAM_HEADERS } from './calls/streamed-reply.ts'
 import { closeIfBodyPending, isBodyPending } from './calls/unread-body.ts'
-import { WaitingTells } from './calls/waiting-tells.ts'
+import { RecheckedCalls } from './calls/rechecked-calls.ts'
 import { SocketUpgrades } from './feeds/upgrades.ts'
 import { jsonOf } from './values.ts'
 
@@ -135,13 +135,13 @@ export class OpenGateway implements ObservedGateway {
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(name, door)]))
     this.#limiter = new Limiter(options.limits ?? {})
     this.#admission = new Admission(this.#doors, options, this.#limiter, error => this.#warn(error))
-    const tells = new WaitingTells({
+    const rechecked = new RecheckedCalls({
       admission: this.#admission,
       middleware: this.#middleware,
       isOwnServer: server => this.servers.has(server),
       report: text => this.#log('info', text, undefined),
     })
-    this.#calls = new Calls(system, this.#limiter, tells, error => this.#problem(error))
+    this.#calls = new Calls(system, this.#limiter, rechecked, error => this.#problem(error))
     this.#replies = new OpenReplies(this.#limiter)
     const problemJson = (error: unknown): string => jsonOf(this.#problem(error), 'problem')
     this.#feeds = new GatewayFeeds(this.#core.feeds, this.#limiter, problemJson, options.feedLifetime)

@@ -3,9 +3,11 @@
 // Invariants:
 // - Objects are created only on demand. The gateway builds a Request only for `identify`, and without a body.
 // - Only the gateway reads the body, chunk by chunk, so its limit holds whatever length the request declares.
+import type { AsyncResource } from 'node:async_hooks'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
+import type { IdentifiedCaller } from './access/admission.ts'
 import { consumedError, readBody, parsedBodyOf, tooLarge, readNodeBody } from './calls/body.ts'
 import { Denied } from './problem.ts'
 
@@ -21,6 +23,10 @@ export interface Incoming {
   readonly isMessage?: boolean
   /** The request of node:http that has brought this one, if it is known. */
   readonly carrier?: IncomingMessage | undefined
+  /** The async context for an `identify` that runs later, as it may read the caller from an `AsyncLocalStorage`. */
+  context?: AsyncResource | undefined
+  /** Set if a middleware has passed the request earlier. Returns true if a dismissal has named the caller since. */
+  isOutdatedFor?: ((caller: IdentifiedCaller) => boolean) | undefined
   /** A hash of the caller's identity, by which a client notices a login. Set once `identify` has returned. */
   callerTag?: string
   /** If it is set, a caller with another hash is refused. */
@@ -232,6 +238,8 @@ export class InnerIncoming implements Incoming {
   readonly #headers: Readonly<Record<string, string>>
   readonly #cancelled: { readonly signal: AbortSignal }
   readonly #bytes: Buffer | undefined
+  context: AsyncResource | undefined
+  readonly isOutdatedFor: Incoming['isOutdatedFor']
   readonly method: string
   readonly target: string
 
@@ -243,6 +251,8 @@ export class InnerIncoming implements Incoming {
     body?: string,
   ) {
     this.#outer = outer
+    this.context = outer.context
+    this.isOutdatedFor = outer.isOutdatedFor
     this.#headers = headers
     this.#cancelled = cancelled
     this.method = body === undefined ? 'GET' : 'POST'

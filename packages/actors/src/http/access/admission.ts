@@ -11,12 +11,13 @@ import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { ActorQuota } from './actor-quota.ts'
 import { callerAddress, networkOf } from './address.ts'
-import { Dismissals, DismissalWatch } from './dismissals.ts'
+import { Dismissals, dismissed, DismissalWatch } from './dismissals.ts'
 import type { OpenDoor } from '../door.ts'
 import { resolveRoute, IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
 import type { GatewayOptions } from '../gateway-options.ts'
 import type { Incoming } from '../incoming.ts'
 import type { Limiter } from './limits.ts'
+import { refusalOf } from './middleware.ts'
 import { checkOrigin } from './origins.ts'
 import { closingDown, Denied, notFound, notRun } from '../problem.ts'
 import { keyOf } from '../values.ts'
@@ -109,13 +110,12 @@ export class Admission {
    */
   async identify(incoming: Incoming): Promise<IdentifiedCaller> {
     if (this.isClosing) throw closingDown()
-    const { identify } = this.#options
-    if (identify === undefined) return ANONYMOUS
+    if (this.#options.identify === undefined) return ANONYMOUS
     const request = incoming.request()
     const dismissals = this.dismissals.watch()
     let who: Identity | Response | undefined
     try {
-      who = await identify(request, this.#peerOf(incoming))
+      who = await this.#callIdentify(incoming, request)
       // the application may return one Response for all callers, and a body can be read only once
       if (who instanceof Response) who = who.clone()
     } catch (error) {
@@ -127,6 +127,7 @@ export class Admission {
     incoming.callerTag = hash('sha256', caller.json ?? '', 'base64url').slice(0, 12)
     if ((incoming.expectedCallerTag ?? incoming.callerTag) !== incoming.callerTag)
       throw new Denied(401, 'unauthorized', 'the caller has changed')
+    if (incoming.isOutdatedFor?.(caller) === true) throw dismissed(false)
     return caller
   }
 
@@ -166,23 +167,26 @@ export class Admission {
 
   /**
    * Returns whether `identify` still finds the caller of an admitted request, and the door still allows it. Synchronous
-   * if `identify` is. Throws or rejects if either throws.
+   * if `identify` is. Throws or rejects if either throws, and with Denied if `identify` returns a Response.
    */
   passesAgain(incoming: Incoming, { who }: AuthorizedRequest): boolean | Promise<boolean> {
-    const judge = (found: Identity | Response | undefined): boolean =>
-      !(found instanceof Response) &&
-      keyOf([found]) === keyOf([who]) &&
-      resolveRoute(this.#doors, this.pathOf(incoming)[0], who) !== undefined
-    const found = this.#options.identify!(incoming.request(), this.#peerOf(incoming))
+    const judge = (found: Identity | Response | undefined): boolean => {
+      if (found instanceof Response) throw refusalOf(found.status)
+      return keyOf([found]) === keyOf([who]) && resolveRoute(this.#doors, this.pathOf(incoming)[0], who) !== undefined
+    }
+    const found = this.#callIdentify(incoming, incoming.request())
     return isPromise(found) ? Promise.resolve(found).then(judge) : judge(found)
   }
-  #peerOf(incoming: Incoming): { readonly address: string | undefined } {
+  #callIdentify(incoming: Incoming, request: Request): ReturnType<NonNullable<GatewayOptions['identify']>> {
+    const identify = this.#options.identify!
     const address = (): string | undefined => this.addressOf(incoming)
-    return {
+    const peer = {
       get address() {
         return address()
       },
     }
+    const { context } = incoming
+    return context ? context.runInAsyncScope(identify, undefined, request, peer) : identify(request, peer)
   }
 
   addressOf(incoming: Incoming): string | undefined {

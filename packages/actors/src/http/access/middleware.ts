@@ -4,7 +4,9 @@
 // Invariants:
 // - A check passes only if its copy has reached this gateway, and the application has left the response a success.
 // - A copy never runs a call or starts a feed.
-// - `identify` sees the headers as the middleware has left them, and no token that the middleware has not seen.
+// - `identify` sees the headers and the async context as the middleware has left them, and no token that the
+//   middleware has not seen.
+import { AsyncResource } from 'node:async_hooks'
 import { randomUUID } from 'node:crypto'
 import { type IncomingHttpHeaders, IncomingMessage, type Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -49,6 +51,7 @@ export class MiddlewareChecks {
   answer(incoming: Incoming): HttpAnswer | undefined {
     const id = incoming.isMessage === true ? undefined : incoming.header(CHECK_HEADER)
     if (id === undefined) return undefined
+    incoming.context = new AsyncResource('TroupeRequest')
     if (this.#running.has(id)) this.#running.set(id, incoming)
     return { status: 204, headers: { 'cache-control': 'no-store' } }
   }
@@ -171,7 +174,8 @@ async function dispatch(server: Server, request: IncomingMessage): Promise<Serve
 /** True for the statuses with which a login or a rate limit usually answers. Others may mean a missing route. */
 const isLoginRefusal = (status: number): boolean => (status >= 300 && status < 400) || [401, 403, 429].includes(status)
 
-function refusalOf(status: number): Denied {
+/** Returns the error for a status of the login. It has `retryAfter` if the status says nothing about the caller. */
+export function refusalOf(status: number): Denied {
   const detail = `the server has answered this request with ${status}`
   if (status === 429) return new Denied(status, 'too-many-requests', detail, { retryAfter: 1 })
   if (status >= 500) return new Denied(503, 'service-unavailable', detail, { retryAfter: 1 })

@@ -28,7 +28,7 @@ import { RunningCall } from './running-call.ts'
 import { deliver } from './tell.ts'
 import type { GatewayThread } from '../thread.ts'
 import { jsonOf, keyOf } from '../values.ts'
-import type { WaitingTells } from './waiting-tells.ts'
+import type { RecheckedCalls } from './rechecked-calls.ts'
 
 /**
  * The longest session token (the state version that a caller has seen, for monotonic reads) that a response carries. A
@@ -48,17 +48,17 @@ export class Calls {
   readonly #idempotency: Idempotency
   readonly #keys: CallKeys
   readonly #hangUps: HangUps
-  readonly #tells: WaitingTells
+  readonly #rechecked: RecheckedCalls
   /** The calls of identified callers that actors have yet to answer. */
   readonly #running = new Set<RunningCall>()
 
   /** `problem` converts an error into the document that a caller may see. */
-  constructor(system: System, limiter: Limiter, tells: WaitingTells, problem: (error: unknown) => Problem) {
+  constructor(system: System, limiter: Limiter, rechecked: RecheckedCalls, problem: (error: unknown) => Problem) {
     const { core } = receiver(system)
     this.#system = system
     this.#core = core
     this.#limiter = limiter
-    this.#tells = tells
+    this.#rechecked = rechecked
     this.#problem = problem
     this.#idempotency = new Idempotency(limiter.limits.idempotencyKeys, () => core.platform.now())
     this.#hangUps = new HangUps(core)
@@ -73,7 +73,7 @@ export class Calls {
   }
   dismiss(test: CallerTest): void {
     for (const call of this.#running) if (!call.isDismissed && test(call.request.who!)) call.dismiss()
-    this.#tells.dismiss(test)
+    this.#rechecked.dismiss(test)
   }
 
   #read(incoming: Incoming, { query, handler }: AuthorizedRequest, needsDigest: boolean): Promise<CallInput> {
@@ -142,7 +142,7 @@ export class Calls {
       if (request.dismissals.names(who)) throw dismissed(false)
       if (running !== undefined) this.#running.add(running)
       if (query?.has('tell') === true) {
-        const onSent = (reply: Promise<unknown>): void => running && this.#tells.add(running, incoming, reply)
+        const onSent = (reply: Promise<unknown>): void => running && this.#rechecked.add(running, incoming, reply)
         const tell = { args, key, upload: upload?.done, timeoutMs: deadline, onAsk: running?.onAsk, onSent }
         await inTrace(this.#system, trace, () => deliver(this.#core, request, tell))
         if (upload?.failure !== undefined) throw upload.failure
@@ -156,9 +156,9 @@ export class Calls {
         watched = this.#hangUps.watch(`${request.name} ${handler!.name} ${request.limitKey}`, incoming, deadline)
       const limits = { deadline: watched?.deadlineMs ?? deadline, signal, caller: who, '~onAsk': running?.onAsk }
       const before = incoming.header(SESSION_HEADER)
-      const { reply, seen } = await inTrace(this.#system, trace, () =>
-        askInSession(ref, handler!, args, limits, { before, key }),
-      )
+      const asked = inTrace(this.#system, trace, () => askInSession(ref, handler!, args, limits, { before, key }))
+      if (running && handler!.isCancellable && !handler!.isRead) this.#rechecked.add(running, incoming, asked)
+      const { reply, seen } = await asked
       const answer = answerOf(incoming, reply, error => jsonOf(this.#problem(error), 'problem'))
       if (seen !== undefined && seen.length <= MAX_SESSION_LENGTH) answer.headers[SESSION_HEADER] = seen
       upload?.abandonSoon()

@@ -37,17 +37,24 @@ export class Fields {
     const run = async (): Promise<Validated<unknown>> => await schema['~standard'].validate(input())
     const first = await run()
     let result = first
-    // only a result without issues shows what the schema makes of a list, hence two rounds
-    for (let round = 0; round < 2; round++) {
-      const before = switched.size
+    /** The lists that the schema has accepted, but whose result is no list. */
+    const accepted = new Set<string>()
+    // only a result without issues shows what the schema makes of a list, and it may then refuse the string
+    for (let round = 0; round < 3; round++) {
+      const before = [...switched]
       const refused = new Set(result.issues?.map(fieldOf))
       for (const [name, values] of this.#values) {
         const isRepeated = values.length > 1
         const isMisread = isRepeated && result.issues === undefined && !isListIn(result.value, name)
-        if (hasOneMeaning(values) && (isMisread || refused.has(name) || (isRepeated && refused.has(''))))
+        const isRefused = refused.has(name) || (isRepeated && refused.has(''))
+        if (accepted.has(name)) {
+          if (isRefused) switched.delete(name)
+        } else if (hasOneMeaning(values) && (isMisread || isRefused)) {
+          if (isMisread && !switched.has(name)) accepted.add(name)
           switched.add(name)
+        }
       }
-      if (switched.size === before) break
+      if (isDeepStrictEqual([...switched], before)) break
       result = await run()
     }
     if (result.issues === undefined) return await this.#refuseJoined(schema, input(), result.value)
@@ -60,7 +67,7 @@ export class Fields {
 
   /** Refuses the lists that the schema reads as their joined text, as `z.coerce.string()` reads a and b as "a,b". */
   async #refuseJoined(schema: Schema, input: Record<string, unknown>, value: unknown): Promise<Validated<unknown>> {
-    const isList = (name: string): boolean => Array.isArray(input[name]) && !hasOneMeaning(this.#values.get(name)!)
+    const isList = (name: string): boolean => Array.isArray(input[name]) && this.#values.get(name)!.length > 1
     let names = Object.keys(input).filter(name => isList(name) && !isListIn(value, name))
     const readAs = async (textOf: (values: string[]) => string): Promise<Validated<unknown>> => {
       const texts = Object.fromEntries(names.map(name => [name, textOf(this.#values.get(name)!)]))

@@ -9,10 +9,12 @@ import { randomUUID } from 'node:crypto'
 import type { CallKey } from '../../core/actors/call.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef, AskLimits } from '../../core/actors/ref.ts'
+import { traitsOf } from '../../core/behaviors/traits.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Expired, TroupeError } from '../../core/errors.ts'
 import { hasActor, hasCensus } from '../../hosting/keys/census.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
+import { protocolOf } from '../door.ts'
 import { discardReply } from './streamed-reply.ts'
 import type { GatewayThread } from '../thread.ts'
 
@@ -111,7 +113,9 @@ async function confirmArrival(core: GatewayThread, ref: ActorRef, timeoutMs: num
 function isCertainToAccept(core: GatewayThread, ref: ActorRef, isDismissible: boolean): boolean {
   const cell = ref instanceof RoutedRef || ref.address.cell === undefined ? undefined : core.directory.at(ref.address)
   if (cell?.status !== 'running' || cell.extra?.stop?.drains === true) return false
-  if (isDismissible && (cell.turn !== undefined || cell.extra?.concurrentTurns?.size)) return false
+  // behind an idle router, such as a pool's, the message may wait in another mailbox
+  if (isDismissible && (cell.turn || cell.extra?.concurrentTurns?.size || traitsOf(protocolOf(ref))?.router))
+    return false
   return !cell.mailbox?.count && !cell.extra?.interleavedQueue?.count
 }
 

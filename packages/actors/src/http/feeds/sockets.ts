@@ -8,9 +8,11 @@
 // - A call does not run once its reply cannot be sent. So after an orderly close, no unanswered call has run.
 // - A connection has the cookies of its upgrade. Once they stand for another caller, or none, the client must reconnect.
 // - Behind middleware, a connection lasts no longer than a feed, so that the middleware sees fresh cookies.
+//   It runs nothing more for a caller who is dismissed, as `identify` may rely on the middleware's earlier verdict.
 import type { Writable } from 'node:stream'
 import type { RawData, WebSocket } from 'ws'
 import type { IdentifiedCaller } from '../access/admission.ts'
+import type { DismissalWatch } from '../access/dismissals.ts'
 import type { MessageCheck } from '../access/middleware.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
@@ -39,6 +41,13 @@ interface Connection {
   readonly open: Map<number, SocketRequest>
   /** Set if the server may have middleware. */
   check: MessageCheck | undefined
+  isOutdatedFor?: Incoming['isOutdatedFor']
+}
+/** What a connection needs if its upgrade has passed a server's middleware. */
+interface Guard {
+  readonly check: MessageCheck
+  /** The dismissals since the middleware got the upgrade. */
+  readonly dismissals: DismissalWatch
 }
 
 export class Sockets {
@@ -54,12 +63,12 @@ export class Sockets {
   }
 
   /** Serves one WebSocket on `stream`. `incoming` is the upgrade request, whose host and origin have been checked. */
-  serve(socket: WebSocket, stream: Writable, incoming: Incoming, check?: MessageCheck): void {
+  serve(socket: WebSocket, stream: Writable, incoming: Incoming, guard?: Guard): void {
     const sink = new EventSink('{}')
     const open = new Map<number, SocketRequest>()
     const writer = new SocketWriter(socket, stream, sink, this.#frames)
-    const connection: Connection = { incoming, sink, writer, open, check }
-    if (check !== undefined) this.#limitLifetime(connection)
+    const connection: Connection = { incoming, sink, writer, open, check: guard?.check }
+    if (guard !== undefined) this.#limitLifetime(connection, guard)
     let isAlive = true
     const pings = setInterval(() => {
       if (!isAlive) socket.terminate()
@@ -88,7 +97,7 @@ export class Sockets {
     void writer.run()
   }
 
-  #limitLifetime(connection: Connection): void {
+  #limitLifetime(connection: Connection, { dismissals }: Guard): void {
     const expire = (): void => {
       // a streamed reply keeps the connection open, and a 401 makes the client open another one for its feeds
       connection.check = () => Promise.reject(new Denied(401, 'unauthorized', 'this connection has expired'))
@@ -96,6 +105,14 @@ export class Sockets {
     }
     const timer = setTimeout(expire, Math.min(this.#deps.feeds.nextLifetimeMs(), MAX_TIMER_MS)).unref()
     connection.sink.onEnd(() => clearTimeout(timer))
+    /** The latest caller's own watch, so that each dismissal is tested once and not for each message. */
+    let latest: { readonly json: string | undefined; readonly watch: DismissalWatch } | undefined
+    connection.isOutdatedFor = ({ identity, json }) => {
+      if (latest === undefined || latest.json !== json) latest = { json, watch: dismissals.copy() }
+      const isNamed = latest.watch.names(identity)
+      if (isNamed) expire()
+      return isNamed
+    }
   }
 
   #receive(connection: Connection, json: unknown): void {
@@ -118,6 +135,7 @@ export class Sockets {
     const request = new SocketRequest(sink, open, of, credit)
     const args = message.args && JSON.stringify(message.args)
     const start = (outer: Incoming, checked: RequestMessageWire): void => {
+      outer.isOutdatedFor = connection.isOutdatedFor
       if (args === undefined) void this.#follow(outer, checked, request)
       else if (sink.isEnding && (credit !== undefined || sink.hasEnded)) request.send({ event: 'again' })
       else void this.#call(outer, checked, args, request)

@@ -76,13 +76,16 @@ export class SocketUpgrades {
     this.#server.handleUpgrade(request, socket, head, link => sockets.serve(link, socket, incoming))
   }
   #acceptIfPassed(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { middleware, sockets } = this.#deps
+    const { admission, middleware, sockets } = this.#deps
+    const dismissals = admission.dismissals.watch()
     middleware.pass(server, request).then(
       ({ incoming, cookies }) => {
         if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
         const check = middleware.forMessages(server, request, incoming)
         this.#cookies.set(request, cookies)
-        this.#server!.handleUpgrade(request, socket, head, link => sockets.serve(link, socket, incoming, check))
+        this.#server!.handleUpgrade(request, socket, head, link =>
+          sockets.serve(link, socket, incoming, { check, dismissals }),
+        )
       },
       ({ status }: Denied) => refuseUpgrade(socket, status),
     )
