@@ -50,6 +50,40 @@ function overwrite(cores: Cores, on: number): void {
   }
 }
 
+describe('an end in a buffered value that is never received', () => {
+  test.each([0, 1] as const)('is released when the channel is garbage collected, if thread %i has sent it', on =>
+    onCollected(cores =>
+      leavesNothing(cores, [], on, async value => {
+        const home = cores.channel<Job>(0, { capacity: 2 })
+        await [home, cores.give(home, 1)][on]!.send(value)
+        expect(pins(cores, on)).toBeGreaterThan(1)
+      }),
+    ),
+  )
+
+  test('does not keep its own channel in memory', () =>
+    onCollected(async cores => {
+      const home = cores.channel<unknown>(0, { capacity: 2 })
+      cores.give(home, 1)
+      await home.send({ more: home.sender })
+      await collectAllBut(cores)
+      expect(others(cores, [])).toEqual([0, 0])
+    }))
+
+  test.each([0, 1])('works on thread %i after all other threads had dropped the channel', to =>
+    onCollected(async cores => {
+      const [home, replies] = [cores.channel<Job>(0, { capacity: 2 }), cores.channel<number>(0, { capacity: 1 })]
+      cores.give(home, 1)
+      await home.send({ n: 7, reply: replies.sender })
+      await collectAllBut(cores, home, replies)
+      expect(pinned(cores)).toEqual([0, 0])
+      const { value } = await cores.give(home, to).receive()
+      await value!.reply.send(value!.n)
+      expect(await replies.receive()).toEqual({ value: 7 })
+    }),
+  )
+})
+
 describe('an end in a value that was to be sent is let go', () => {
   test('by a channel that is closed while the send waits', () =>
     onCollected(async cores => {

@@ -11,6 +11,7 @@ import { packed } from '../values/sealed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { MovedBytes, refusingMoved } from '../values/transfer.ts'
+import type { Home } from './home.ts'
 import type { ChannelThread } from './thread.ts'
 import { free } from '../buffers.ts'
 
@@ -127,10 +128,28 @@ export function giveBack(core: ChannelThread, send: { value: HeldValue }, value:
   send.value = value
   if (!(value instanceof EndsParcel)) return
   void TICK.then(() => {
-    try {
-      if (send.value === value) send.value = new Carrier(release(core, value, undefined))
-    } catch {
-      // Its receiver will get this error.
+    if (send.value === value) send.value = withEndsDecoded(core, value)
+  })
+}
+/**
+ * Soon decodes the buffered values that contain channel ends. An encoded end keeps its channel in memory until it is decoded,
+ * and the values of a channel that is garbage collected never would be.
+ */
+export function decodeBufferedEnds(home: Home): void {
+  const { buffer, chan, core } = home
+  chan.leaveRing()
+  if (buffer.count === 0) return
+  void TICK.then(() => {
+    for (let index = 0; index < buffer.count && chan.home === home; index++) {
+      const value = buffer.at(index)
+      if (value instanceof EndsParcel) buffer.replace(index, withEndsDecoded(core, value))
     }
   })
+}
+function withEndsDecoded(core: ChannelThread, value: EndsParcel): HeldValue {
+  try {
+    return new Carrier(release(core, value, undefined))
+  } catch {
+    return value // Its receiver will get this error.
+  }
 }
