@@ -188,6 +188,29 @@ describe('when a service moves', () => {
       expect(notes).toEqual(['ran', 'again', expect.stringContaining('while it may have held a value')])
     },
   )
+  test.for([30, 60_000])('a ticker of ctx.go that ignores its signal is not awaited (%s ms)', async ms => {
+    const tick = async (ctx: GoContext, ticks: Channel<number>): Promise<void> => {
+      for (;;) await ctx.sleep(ms).then(() => ticks.send(1))
+    }
+    await moved(async ctx => {
+      const ticks = ctx.channel<number>()
+      const ticker = ctx.go(call(tick, ticks))
+      try {
+        for await (const _ of ticks.values({ signal: ctx.signal })) await ctx.sleep(50)
+      } finally {
+        void ticker.stop()
+      }
+    }, 500)
+    expect(notes).toEqual(['ran', 'again'])
+  })
+  test('a goroutine of ctx.go that is asleep delivers its result', async () => {
+    await moved(async ctx => {
+      const results = ctx.channel<number>()
+      ctx.go(call((own, out: Sender<number>) => own.sleep(1_000).then(() => out.send(7)), results))
+      await Array.fromAsync(results.values({ signal: ctx.signal }), note)
+    }, 1_500)
+    expect(notes).toEqual([7, 'ran', 'again'])
+  })
   test('a producer that is read without a signal sends all its values', async () => {
     await moved(readDownload, 2_000)
     expect(notes).toEqual([[1, 2], 'ran', 'again'])
@@ -255,6 +278,18 @@ describe('when a service moves', () => {
     }, 5_000)
     expect(notes).toEqual([1, 2, 3, 4, 'ran', 'again'])
   })
+  test('workers do not wait for the member of goAll that has started them', async () => {
+    const work = (ctx: GoContext, from: Receiver<number>): Promise<unknown> =>
+      Array.fromAsync(from.values({ signal: ctx.signal }))
+    const merge = (ctx: GoContext, sources: Channel<number>[]): Promise<unknown> =>
+      ctx.goAll(sources.map(({ receiver }) => call(work, receiver)))
+    await moved(ctx => {
+      const sources = [ctx.channel<number>(), ctx.channel<number>()]
+      sources[0]!.close()
+      return ctx.goAll([call(merge, sources)])
+    }, 3_000)
+    expect(notes).toEqual(['ran', 'again'])
+  })
   test('stages that feed each other give up after 2 s', async () => {
     const pass = async (ctx: GoContext, [from, to]: Channel<number>[]): Promise<void> => {
       for await (const n of from!.values({ signal: ctx.signal }))
@@ -284,6 +319,24 @@ describe('when a service moves', () => {
         })
       }, 18_000)
       expect(notes).toEqual([7, 'ran', 'again'])
+    })
+    test('a stage with its signal reads on behind slow stages without theirs', async () => {
+      const first = async (ctx: GoContext, to: Channel<number>): Promise<void> => {
+        for (const n of [1, 2, 3]) await to.send(n)
+        await ctx.sleep(60_000, { signal: ctx.signal }).finally(() => to.close())
+      }
+      const plain = async (ctx: GoContext, { from, to }: Stage): Promise<void> => {
+        for await (const n of from) await ctx.sleep(3_000).then(() => to!.send(n))
+        to!.close()
+      }
+      const last = (ctx: GoContext, from: Channel<number>): Promise<unknown> =>
+        Array.fromAsync(from.values({ signal: ctx.signal }), note)
+      await moved(ctx => {
+        const [a, b, c] = [4, 0, 0].map(capacity => ctx.channel<number>({ capacity }))
+        const middle = [call(plain, { from: a!, to: b }), call(plain, { from: b!, to: c })]
+        return ctx.goAll([call(first, a), ...middle, call(last, c)], { on })
+      }, 14_000)
+      expect(notes).toEqual([1, 2, 3, 'ran', 'again'])
     })
     test('a stage that waits for a channel which the stage before has left open is logged', async () => {
       const first = (ctx: GoContext): Promise<void> => ctx.sleep(60_000, { signal: ctx.signal })
@@ -380,6 +433,24 @@ test('a service that moves takes no more jobs from a channel that a goroutine ou
     await sim.go(call(main), { on: thread(1) }).done
     expect(notes).toEqual(['start', 'start'])
   }))
+
+test.for([true, false])('a service that leaves its first stage at a move is logged (it drains: %s)', drains =>
+  staged(async sim => {
+    const first = async (ctx: GoContext, { from, out }: Ends): Promise<void> => {
+      for await (const job of from.values({ signal: ctx.signal })) await ctx.shield(() => out.send(job))
+    }
+    const consume = codeOf(async (ctx, from: Receiver<number>) => {
+      const jobs = ctx.produce<number>(out => call(first, { from, out }))
+      while (drains || !ctx.signal.aborted) await jobs.receive({ signal: ctx.signal }).then(() => ctx.sleep(70))
+    })
+    const jobs = sim.channel<number>({ capacity: 100 })
+    while (jobs.trySend(1));
+    const ref = await sim.spawn(owner, [[consume, { kind: 'service' }, jobs.receiver]], { on: thread(1) })
+    await sim.sleep(100)
+    await ref.move(thread(0)).then(() => sim.sleep(500))
+    expect(reports).toEqual(drains ? [] : [expect.stringContaining('jobs that it had taken may be lost')])
+  }),
+)
 
 test('produce refuses options after a goroutine', () =>
   staged(async sim => {

@@ -134,9 +134,11 @@ class Sleep extends TimerNode implements WaitNode {
     failed: (error: Error) => void,
   ): void {
     const core = threadOf(cell)
-    const sleep = new Sleep(cell, done, failed)
+    const [sleep, now] = [new Sleep(cell, done, failed), core.platform.now()]
     core.channels.waitsOf(cell).add(sleep)
-    core.timers.set(sleep, core.platform.now() + ms)
+    core.timers.set(sleep, now + ms)
+    if (signal === undefined && shieldOf(cell) === undefined)
+      cell.extra!.run!.plainSleep = { from: now, until: now + ms }
     if (signal === undefined) return
     const abort = (): void => sleep.abandon(new Aborted('sleep: its signal was aborted', { cause: signal.reason }))
     if (signal.aborted) return abort()

@@ -136,6 +136,8 @@ export class GoroutineRunner {
   signalledReceive: SignalledReceive | undefined = undefined
   /** For a producer: true once one of its goroutines runs on another thread, whose receives are not seen here. */
   hasRemoteChildren = false
+  /** The times of its latest `ctx.sleep` without a signal or a shield, by which a draining reader knows a ticker. */
+  plainSleep: { readonly from: number; readonly until: number } | undefined = undefined
   /** The goroutine that another thread has started for an actor, if this is that one or was started by it. */
   readonly remoteStart: Address | undefined
   /** Those of its body's turn, which forgets them when it ends. */
@@ -195,6 +197,9 @@ export class GoroutineRunner {
   /** The producer that this goroutine is, or is a part of. */
   get producer(): GoroutineRunner | undefined {
     return this.output === undefined ? this.#producerAbove : this
+  }
+  get awaitsGoroutines(): boolean {
+    return this.#started.size > 0 || CancelScope.of(this.cell).has(({ kind }) => kind === 'group')
   }
   get hasBegun(): boolean {
     return this.#state.hasBegun

@@ -15,7 +15,7 @@ import { isAbortedByRequest, runOf, STAGE_LIMIT_MS } from '../channels/select/dr
 import { cancelProducer, producerEnded, type Stream } from '../channels/stream.ts'
 import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
-import { askGoroutineToEnd, cutGoroutine } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine, reportCut } from '../supervision/cuts.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { supports } from '../peers/release.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
@@ -37,6 +37,8 @@ const MISPLACED_OPTIONS =
   'produce: after a goroutine come only its arguments; to give options, write produce(out => write(out), options)'
 const CUT_STAGE =
   'was asked to end for a move, an upgrade or a shutdown, and was stopped while it may have held a value; let it receive with its ctx.signal, and handle each value inside ctx.shield'
+const LEFT_STAGE =
+  'was left by its reader during a move, an upgrade or a shutdown, so jobs that it had taken may be lost; let the reader go on until its wait with ctx.signal throws'
 const OPTION_KEYS: readonly string[] = ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[]
 /** How long a producer whose channel has been failed may go on, so that it can end by itself. */
 const FAILED_LIMIT_MS = 1_000
@@ -142,6 +144,7 @@ export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {
       if (signal?.aborted === true) stop()
       else signal?.addEventListener('abort', stop)
     }
+    stream.signal.addEventListener('abort', () => warnIfLeftUndrained(runner))
     let [isAsked, hasFailed] = [false, false]
     stream.onUpdate = () => {
       const { status } = stream
@@ -184,6 +187,14 @@ const receivesWithSignal = ({ signalledReceive, hasRemoteChildren }: GoroutineRu
 /** True if the producer passes on separate jobs, so that an early end of its channel leaves none of them incomplete. */
 const isStage = (runner: GoroutineRunner): boolean =>
   receivesWithSignal(runner) || runner.shields !== undefined || earlierStagesOf(runner).length > 0
+
+/** Warns if a service ends on request, and has not drained a producer that takes jobs from the service's own input. */
+function warnIfLeftUndrained({ cell, output, signalledReceive }: GoroutineRunner): void {
+  const service = runOf(cell).extra!.run as GoroutineRunner
+  if (service.supervised?.kind !== 'service' || !service.isAskedToEnd || service.stopped !== undefined) return
+  if (output!.status.isCancelled && isAlive(cell) && inputsOf(service).includes(signalledReceive?.chan as Chan))
+    reportCut(cell, 'goroutine', false, LEFT_STAGE)
+}
 
 /** Passes a request on to the earlier stages. Stops the first one, which may never look at its signal. */
 async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<void> {

@@ -46,6 +46,7 @@ import { GoroutineSupervisor } from './goroutine-supervisor.ts'
 import type { Chan } from '../channels/channel.ts'
 import { collectStreams } from '../channels/ends.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
+import { describeArguments } from '../supervision/argument-text.ts'
 import { noteNewSender } from '../channels/select/draining.ts'
 import { followReader } from './producer.ts'
 import { RemoteStages } from './remote-stages.ts'
@@ -228,7 +229,10 @@ export class Spawning {
       const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(this.#core, address, error))
       chan.hasRemoteProducer ||= runner === undefined
       void followProducer(chan, address, ended)
-      noteNewSender(by, chan)
+      noteNewSender(by, chan, address, {
+        isMember: anchor !== undefined,
+        inputs: () => describeArguments(this.#core, init.slice(0, -1)).inputs,
+      })
     }
     if (started instanceof DeferredStart && !started.isPlaced)
       started.onPlaced = placed => this.#register(placed, request)

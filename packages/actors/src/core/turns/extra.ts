@@ -111,6 +111,8 @@ interface Body {
   readonly output: object | undefined
   /** The producer that it is, or is a part of (core/context/producer.ts). */
   readonly producer: { signalledReceive: object | undefined; hasRemoteChildren: boolean } | undefined
+  plainSleep: { readonly from: number; readonly until: number } | undefined
+  readonly awaitsGoroutines: boolean
   /** The goroutine that another thread has started for an actor, if this is that one or was started by it. */
   readonly remoteStart: Address | undefined
   readonly ended: Promise<unknown>

@@ -3,7 +3,8 @@
 //
 // Invariants:
 // - It takes nothing from a channel that outlasts the run: one from its arguments, or one that other code can send on.
-// - A producer is asked to end, and limits itself (core/context/producer.ts). Here, only a shield is awaited without limit.
+// - A producer is asked to end, and limits itself (core/context/producer.ts). Here, only a shield is awaited without limit,
+//   and a member of `goAll` that has input left.
 // - Stages that feed themselves never run dry, so they give up.
 // - The thread that has made a channel decides whether it is still fed. A stage on another thread asks the thread that
 //   has started it (core/context/remote-stages.ts).
@@ -46,9 +47,18 @@ interface Draining {
 }
 const drainings = new WeakMap<Address, Draining>()
 
+interface StartedSender {
+  readonly isMember: boolean
+  /** Finds the channels among its arguments on which it can receive. */
+  inputs(): Chan[]
+}
+const startedSenders = new WeakMap<Address, StartedSender & { readonly starter: Cell }>()
+
 /** Notes that `starter` has started a goroutine that can send on the channel. */
-export function noteNewSender(starter: Cell | undefined, chan: Chan): void {
-  const isFedBack = starter && drainings.get(starter.address)?.isFedBack
+export function noteNewSender(starter: Cell | undefined, chan: Chan, address: Address, sender: StartedSender): void {
+  if (starter?.extra?.run === undefined) return
+  startedSenders.set(address, { ...sender, starter })
+  const isFedBack = drainings.get(starter.address)?.isFedBack
   if (isFedBack?.has(chan) === true) isFedBack.set(chan, true)
 }
 
@@ -199,9 +209,27 @@ const isInShield = ({ present }: Address): boolean => (present as Cell | undefin
 function isFed(chan: Chan, since: number, seen: Set<Address>): boolean {
   if (chan.stream?.isProduced === true) return !chan.closed
   if (chan.creator && isInShield(chan.creator) && !seen.has(chan.creator)) return true
-  return [...(chan.feeders ?? [])].some(
-    feeder => !drainings.get(feeder)?.allowances.has(chan) && isAtWork(feeder, chan.core.platform.now(), since, seen),
-  )
+  return [...(chan.feeders ?? [])].some(feeder => {
+    if (seen.has(feeder) || drainings.get(feeder)?.allowances.has(chan) || isTicker(feeder, chan, since)) return false
+    return isAtWork(feeder, chan.core.platform.now(), since, seen) || hasInputLeft(feeder, chan, since, seen)
+  })
+}
+/** True if a goroutine of `go` has no other input, and a sleep shows that it will not end by itself in time. */
+function isTicker(stage: Address, output: Chan, since: number): boolean {
+  const sleep = (stage.present as Cell | undefined)?.extra?.run?.plainSleep
+  const sender = startedSenders.get(stage)
+  if (sleep === undefined || sender?.isMember !== false || isInShield(stage)) return false
+  const goesOn = sleep.from > since || sleep.until > since + STAGE_LIMIT_MS
+  return goesOn && sender.inputs().every(input => input === output)
+}
+/** True if a member of `goAll` reads without its signal from an earlier stage that has closed its channel, or still sends. */
+function hasInputLeft(stage: Address, output: Chan, since: number, seen: Set<Address>): boolean {
+  const sender = startedSenders.get(stage)
+  if (sender?.isMember !== true || drainings.has(stage)) return false
+  // A member with goroutines of its own may be waiting for the reader.
+  if ((stage.present as Cell | undefined)?.extra?.run?.awaitsGoroutines) return false
+  const inputs = sender.inputs().filter(input => input !== output && isKnownHere(input, sender.starter))
+  return inputs.some(input => input.closed || (input.stream?.isProduced !== true && isFed(input, since, seen)))
 }
 /** True if the stage may still send, as far as this thread knows. One that does not drain has its time from `since`. */
 export function isAtWork(stage: Address, now: number, since = -Infinity, seen = new Set<Address>()): boolean {
