@@ -35,6 +35,7 @@ const KNOWN_SEEDS = {
   ],
   explicit: [48, 89, 137, 969, 2_989, 4_782, 13_943_358, 24_555_221],
   pipelines: [
+    355, // a stage's prefetched values overfill its input when it returns them
     7, // an upgrade must not cut a stage that runs on another thread than its service
     35,
   ],

@@ -6,7 +6,14 @@
 import type { Address } from '../actors/address.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Chan } from '../channels/channel.ts'
-import { type InputState, inputStates, isAtWork, runOf } from '../channels/select/draining.ts'
+import {
+  type InputState,
+  inputStates,
+  isAtWork,
+  noteReturned,
+  runOf,
+  takeReturned,
+} from '../channels/select/draining.ts'
 import { birthOf, keyOf, serialOf } from '../frames/channel-frame.ts'
 import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
@@ -41,12 +48,19 @@ export class RemoteStages {
   async inputStates(stage: Address, inputs: readonly Chan[]): Promise<InputState[]> {
     const shared = inputs.filter(({ key }) => key !== undefined)
     const names = shared.map(({ key }): ChannelName => [new ThreadNumber(birthOf(key!)), serialOf(key!)])
-    const states = (await this.#ask(stage.birth, 'stageInputs', stage, names)) as InputState[] | undefined
+    const states = (await this.#ask(stage.birth, 'stageInputs', stage, names, shared.map(takeReturned))) as
+      | InputState[]
+      | undefined
     return inputs.map(chan => states?.[shared.indexOf(chan)] ?? 'outside')
   }
-  async answerInputStates(stage: Address, names: readonly ChannelName[]): Promise<InputState[]> {
+  async answerInputStates(
+    stage: Address,
+    names: readonly ChannelName[],
+    returned: readonly number[],
+  ): Promise<InputState[]> {
     const started = this.#started.get(stage.id)
     const inputs = names.map(([birth, serial]) => this.#core.channels.entries.get(keyOf(birth.number, serial))?.known)
+    for (const [index, chan] of inputs.entries()) if (chan !== undefined) noteReturned(chan, returned[index] ?? 0)
     const known = inputs.filter(chan => chan !== undefined)
     const states = started === undefined ? [] : await inputStates(started.address, started.starter, known)
     return inputs.map(chan => states[known.indexOf(chan!)] ?? 'outside')

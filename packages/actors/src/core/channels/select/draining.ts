@@ -40,12 +40,23 @@ interface Draining {
   /** When the goroutine has last waited to receive, and from which channels. */
   readonly receivedAt: number
   readonly inputs: Chan[]
-  /** By channel: how many more values it takes once no stage feeds that. A stage that ignores its signal never runs dry. */
-  readonly allowances: Map<Chan, number>
+  /** By channel: how many values it has tried to take while no stage fed that. A stage that ignores its signal never runs dry. */
+  readonly lastTries: Map<Chan, number>
   /** All channels that it has drained, with whether it has then given each to a new goroutine, as with a semaphore. */
   readonly isFedBack: Map<Chan, boolean>
 }
 const drainings = new WeakMap<Address, Draining>()
+
+/** How many prefetched values aborted loops may have returned to a channel, beyond its capacity. */
+const returned = new WeakMap<Chan, number>()
+export const noteReturned = (chan: Chan, count: number): void =>
+  void returned.set(chan, (returned.get(chan) ?? 0) + count)
+/** Returns that count and forgets it, as it goes to the thread that has made the channel. */
+export function takeReturned(chan: Chan): number {
+  const count = returned.get(chan) ?? 0
+  returned.delete(chan)
+  return count
+}
 
 interface StartedSender {
   readonly isMember: boolean
@@ -155,7 +166,7 @@ export async function inputStates(reader: Address, local: Cell, inputs: readonly
     inputs.filter(chan => isKnownHere(chan, local)),
     inputs.filter(chan => !isKnownHere(chan, local)),
   ]
-  const earlier = drainings.get(reader) ?? { since: now, allowances: new Map(), isFedBack: new Map() }
+  const earlier = drainings.get(reader) ?? { since: now, lastTries: new Map(), isFedBack: new Map() }
   const draining = { ...earlier, receivedAt: now, inputs: known }
   drainings.set(reader, draining)
   for (const chan of known) if (!draining.isFedBack.has(chan)) draining.isFedBack.set(chan, false)
@@ -179,18 +190,18 @@ async function stateOf(
     stream.askToEnd()
     return hasEnded(chan) ? 'ended' : 'fed'
   }
-  const { allowances, since, isFedBack } = draining
+  const { lastTries, since, isFedBack } = draining
   const isLate = chan.core.platform.now() >= since + STAGE_LIMIT_MS
   if (isFedBack.values().every(Boolean) || (isLate && !hasEnded(chan) && isFedBy(chan, reader))) return 'outside'
-  const allowance = allowances.get(chan) ?? chan.capacity + 1
-  allowances.set(chan, allowance)
+  const tries = lastTries.get(chan) ?? 0
+  lastTries.set(chan, tries)
   if (hasEnded(chan)) return 'ended'
   const seen = new Set([reader])
   if (isFed(chan, since, seen)) return 'fed'
   const remote = [...seen].filter(stage => stage !== reader && stage.present === undefined)
   if ((await Promise.all(remote.map(stage => remoteStages.isAtWork(stage)))).includes(true)) return 'fed'
-  allowances.set(chan, allowance - 1)
-  return allowance > 0 ? 'last try' : 'outside'
+  lastTries.set(chan, tries + 1)
+  return tries <= chan.capacity + (returned.get(chan) ?? 0) ? 'last try' : 'outside'
 }
 
 /** True if `sender` can send on the channel, or on one that a draining stage passes on to it. */
@@ -210,7 +221,7 @@ function isFed(chan: Chan, since: number, seen: Set<Address>): boolean {
   if (chan.stream?.isProduced === true) return !chan.closed
   if (chan.creator && isInShield(chan.creator) && !seen.has(chan.creator)) return true
   return [...(chan.feeders ?? [])].some(feeder => {
-    if (seen.has(feeder) || drainings.get(feeder)?.allowances.has(chan) || isTicker(feeder, chan, since)) return false
+    if (seen.has(feeder) || drainings.get(feeder)?.lastTries.has(chan) || isTicker(feeder, chan, since)) return false
     return isAtWork(feeder, chan.core.platform.now(), since, seen) || hasInputLeft(feeder, chan, since, seen)
   })
 }

@@ -84,8 +84,10 @@ export const spawnCalls = {
       if (cell?.extra?.run !== undefined) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
     })
   }),
-  stageInputs: byAll(['ref', list({ items: ['thread', 'whole'] })], (core, [ref, names]: [ActorRef, ChannelName[]]) =>
-    core.spawning.remoteStages.answerInputStates(ref.address, names),
+  stageInputs: byAll(
+    ['ref', list({ items: ['thread', 'whole'] }), list('whole')],
+    (core, [ref, names, returned]: [ActorRef, ChannelName[], number[]]) =>
+      core.spawning.remoteStages.answerInputStates(ref.address, names, returned),
   ),
   stageAtWork: byAll(['ref'], (core, [ref]: [ActorRef]) => core.spawning.remoteStages.isAtWork(ref.address)),
   stageStalled: byAll(['ref'], (core, [ref]: [ActorRef]) => core.spawning.remoteStages.reportStall(ref.address)),
