@@ -67,6 +67,11 @@ test('a key is hot by its share of the calls, unless its behavior has few actors
   expect(found({ actors: [cart('ann', { busy: 0.9 })] })).toEqual(['warning hot-actor'])
 })
 
+test("a queue's limiter is not hot for its share of the calls, as every job calls it", () => {
+  expect(found({ actors: [cart('~limit/cart')], behaviors: carts(150) })).toEqual([])
+  expect(found({ actors: [cart('~limit/cart', { busy: 0.9 })], behaviors: carts(150) })).toEqual(['warning hot-actor'])
+})
+
 test('the replicas of a hot key are one problem', () => {
   const actors = ['1', '2', '3'].map(id => cart('ann', { id, target: { actor: 'cart/ann' } }))
   expect(found({ actors, behaviors: carts(400) })).toEqual(['warning hot-actor'])

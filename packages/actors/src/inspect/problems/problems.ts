@@ -5,6 +5,7 @@
 // - Each problem names a subject that a view shows and an action takes.
 import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { withoutWrappers } from '../../persistent/renamed-groups.ts'
+import { isLimiterKey } from '../../workflow/limits/limiter-protocol.ts'
 import type { UnlistedRuns } from '../../workflow/reports.ts'
 import { duration, percent } from '../format.ts'
 import { describeBlock } from '../views/node-views.ts'
@@ -196,8 +197,10 @@ function* ofActor(actor: ActorRow, actors: readonly ActorRow[], behaviors: reado
   const ofKey = copies.reduce((sum, one) => sum + one.callsPerSecond, 0)
   const share = all === undefined ? 0 : Math.min(1, ofKey / all.callsPerSecond)
   const isOneOfMany = all !== undefined && all.actors >= HOT_KEY.actors * copies.length && isKey(actor)
+  // Every job of a queue calls its limiter, which therefore always has a large share.
+  const isLimiter = 'key' in target && isLimiterKey(target.key)
   const rate = `${Math.round(callsPerSecond)} calls a second`
-  if (callsPerSecond >= HOT_KEY.callsPerSecond && share >= HOT_KEY.share && isOneOfMany)
+  if (callsPerSecond >= HOT_KEY.callsPerSecond && share >= HOT_KEY.share && isOneOfMany && !isLimiter)
     yield warning(
       'hot-actor',
       `${name} is hot: it gets ${rate}, ${percent(share)} of all calls of ${actor.behavior}`,
