@@ -60,7 +60,7 @@ import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
 import { type KeptState, restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
 import { lacksRoom, offerForEviction } from './keys/overload.ts'
 import { forgetHostedKeys, registerHostedKeys } from './keys/reopen-keys.ts'
-import { isRepeat, type SeenTells } from './keys/seen-tells.ts'
+import { isRepeat } from './keys/seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
 
@@ -81,7 +81,6 @@ interface State extends ShardKeys, Colocation, SingletonStart {
    * in the table and clears this field.
    */
   maker: Ref<ShardCoordinator> | undefined
-  seenTells?: SeenTells
   /**
    * For a persistent group: the timer of `sweep`. It runs only while there are actors to passivate, or a singleton to
    * start, so that simulated months cost no steps.

@@ -145,7 +145,7 @@ export class RecordWriter {
     this.bytes.set(runtimeState, end)
     return end + runtimeState.length
   }
-  /** Serializes the actor's runtime state (timers, watches, system calls), but only if it may have changed. */
+  /** Serializes the actor's runtime state (timers, watches, system calls, numbers of tells), but only if it may have changed. */
   #repack(cell: Cell, packing: Checkpoint): void {
     const { core } = cell
     const extra = cell.extra!
@@ -158,7 +158,7 @@ export class RecordWriter {
     const follows = extra.feed !== undefined || extra.subscriptions !== undefined
     const has =
       timerCount > 0 || restarts.length > 0 || origin !== undefined || follows || extra.supervisor !== undefined
-    const any = calls || has || (extra.watching?.size ?? 0) > 0
+    const any = calls || has || (extra.watching?.size ?? 0) > 0 || extra.lastSequences !== undefined
     const extras = (): StateExtras => ({ ...runtimeStateOf(cell), timersMade: timerCount, restarts })
     packing.runtimeState = any ? copyBytes(core.platform.codec.pack(extras())) : NOTHING
   }
