@@ -92,6 +92,8 @@ export async function drainNode(
     if (order.stage === 'leave') return { moved, left: [], cut } // the last drain makes the list
     const lists = others.map(thread => leftOn(thread, silent.includes(thread)))
     const left = joinLists(await Promise.all([leftBehind(core, order.stage === 'last'), ...lists]))
+    // A thread that an upgrade has replaced may end before it answers. As after any loss, the next round is without it.
+    if (core.platform.now() <= order.until && others.some(thread => core.peers.hasLost(thread))) continue
     return { moved, left, ...listOf(cut) }
   }
 }
