@@ -36,6 +36,7 @@ const KNOWN_SEEDS = {
   explicit: [48, 89, 137, 969, 2_989, 4_782, 13_943_358, 24_555_221],
   pipelines: [
     355, // a stage's prefetched values overfill its input when it returns them
+    10, // a request reaches a source that loops over its service's input, if its reader has no signal
     882, // a retiring thread that ends during a leave is not lost
     2_188, // a service's next start must not overtake the prefetched values that it has returned
     7, // an upgrade must not cut a stage that runs on another thread than its service

@@ -7,7 +7,7 @@ import type { Location } from '../program.ts'
 export interface Stage {
   /** A `batch` holds up to three jobs, and passes them on when it is full or its input ends. */
   readonly kind: 'map' | 'batch'
-  /** Whether the stage passes `ctx.signal` to its loop. The first always does, and so does one that starts its producer. */
+  /** Whether the stage passes `ctx.signal` to its loop. The first always does. */
   readonly usesSignal: boolean
   readonly isShielded: boolean
   /** How long the stage works on a job. */
@@ -77,6 +77,9 @@ export function generatePipeline(seed: number): Pipeline {
       parts: pick(undefined, undefined, undefined, 'returns at its signal', 'throws at its signal'),
     }
   })
+  // Go's form: only the source has a signal. The seed decides, so that the other choices of known seeds stay.
+  if (form === 'produce' && ticker === undefined && stages[0]!.on === undefined && !isNested && seed % 2 === 0)
+    stages.push({ ...stages.pop()!, usesSignal: false })
   const location = (): Location => (names.length === 0 ? ['', below(3)] : [pick(...names), below(2)])
   const disturbances = Array.from({ length: 1 + below(4) }, () => {
     const kind = pick('move', 'move', 'move', 'upgrade', names.length > 1 ? 'leave' : 'move')

@@ -16,7 +16,7 @@ import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from '../channels/channel.ts'
-import type { SignalledReceive } from '../channels/select/draining.ts'
+import { runOf, type SignalledReceive } from '../channels/select/draining.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
@@ -56,7 +56,7 @@ import {
 } from './goroutine-end.ts'
 import type { SupervisedEntry } from './goroutine-supervisor.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
-import { hasRunDry, leaveProducers, takeOutput } from './producer.ts'
+import { hasRunDry, isInputOfService, leaveProducers, takeOutput } from './producer.ts'
 import { TaskWait } from './task-wait.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'
 import { runUnnested } from '../supervision/trampoline.ts'
@@ -150,6 +150,8 @@ export class GoroutineRunner {
   readonly #shieldsAbove: Shields | undefined
   /** The nearest producer on this thread that has started this one, directly or through others. */
   readonly #producerAbove: GoroutineRunner | undefined
+  /** True for a producer that loops over its service's input. What it leaves unread stays there for the next start. */
+  #isSource = false
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
   /** The started goroutines that were asked to end, each with whether it has left work unfinished. */
@@ -404,12 +406,23 @@ export class GoroutineRunner {
 
   /** A goroutine that has yet to begin finds its signal aborted. */
   askToEnd(reason: TroupeError, reachesAll: boolean): void {
-    if (this.stopped !== undefined || (this.output && !this.output.status.isAskedToEnd) || !isAlive(this.cell)) return
+    if (this.stopped !== undefined || !isAlive(this.cell)) return
+    if (this.output && !this.output.status.isAskedToEnd) return this.#askIfSource()
     // A supervised goroutine or a group asks all its descendants directly, and does not know of their starters' shields.
     if (reachesAll && this.#shieldsAbove?.isOpen) return this.#shieldsAbove.afterAll(() => this.askToEnd(reason, true))
     this.#endRequest ??= reason
     this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.reportStall())
     this.apply({ type: 'request', reachesAll })
+  }
+  /** Notes that this producer, or a goroutine that it has started, loops over a channel with a signal. */
+  noteLoop(chan: Chan): void {
+    this.#isSource ||= isInputOfService(this, chan)
+    this.#askIfSource()
+  }
+  #askIfSource(): void {
+    if (!this.#isSource || !runOf(this.cell).extra!.run!.isAskedToEnd) return
+    if (this.#shieldsAbove?.isOpen) this.#shieldsAbove.afterAll(() => this.#askIfSource())
+    else this.output!.askToEnd()
   }
   /** `hasLostPeer`: another member of its group has ended, and this one may wait for that in vain. */
   reportStall(hasLostPeer = false): void {

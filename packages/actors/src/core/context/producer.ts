@@ -4,8 +4,9 @@
 // - The channel closes without an error only if the producer has returned or run dry, and was not stopped before.
 //   Once it is asked to end, that holds only for a stage of a service. Any other's values would look complete.
 // - A producer is stopped when the last goroutine with its receiver ends, unless other code has been given that.
-// - A request to end reaches a producer only from a reader whose wait it has aborted, or from the next stage, and only
-//   while the receiver is private. A reader without a signal may need all values for the job in its hands.
+// - A request to end reaches a producer that loops over its service's input. It reaches any other only from a reader
+//   whose wait it has aborted, or from the next stage: a reader without a signal may need all values for the job in its
+//   hands. Either way, the receiver must be private.
 // - The producer's thread ends the channel, so the end follows the values. The starter's thread reports a producer that
 //   never began, and the channel's home one that is lost (core/channels/stream.ts).
 import { body, checkOptionKeys } from '../behaviors/definition.ts'
@@ -188,12 +189,17 @@ const receivesWithSignal = ({ signalledReceive, hasRemoteChildren }: GoroutineRu
 const isStage = (runner: GoroutineRunner): boolean =>
   receivesWithSignal(runner) || runner.shields !== undefined || earlierStagesOf(runner).length > 0
 
-/** Warns if a service ends on request, and has not drained a producer that takes jobs from the service's own input. */
-function warnIfLeftUndrained({ cell, output, signalledReceive }: GoroutineRunner): void {
+/** True if the goroutine is part of a service on its thread, which has the channel among its arguments. */
+export function isInputOfService({ cell }: GoroutineRunner, chan: Chan | undefined): boolean {
   const service = runOf(cell).extra!.run as GoroutineRunner
-  if (service.supervised?.kind !== 'service' || !service.isAskedToEnd || service.stopped !== undefined) return
-  if (output!.status.isCancelled && isAlive(cell) && inputsOf(service).includes(signalledReceive?.chan as Chan))
-    reportCut(cell, 'goroutine', false, LEFT_STAGE)
+  return service.supervised?.kind === 'service' && inputsOf(service).includes(chan!)
+}
+/** Warns if a service ends on request, and has not drained a producer that takes jobs from the service's own input. */
+function warnIfLeftUndrained(runner: GoroutineRunner): void {
+  const { cell, output, signalledReceive } = runner
+  const { isAskedToEnd, stopped } = runOf(cell).extra!.run as GoroutineRunner
+  if (!isAskedToEnd || stopped !== undefined || !output!.status.isCancelled || !isAlive(cell)) return
+  if (isInputOfService(runner, signalledReceive?.chan)) reportCut(cell, 'goroutine', false, LEFT_STAGE)
 }
 
 /** Passes a request on to the earlier stages. Stops the first one, which may never look at its signal. */

@@ -110,7 +110,9 @@ interface Body {
   /** Set for a goroutine of `produce`: its channel's stream. */
   readonly output: object | undefined
   /** The producer that it is, or is a part of (core/context/producer.ts). */
-  readonly producer: { signalledReceive: object | undefined; hasRemoteChildren: boolean } | undefined
+  readonly producer:
+    | { signalledReceive: object | undefined; hasRemoteChildren: boolean; noteLoop(chan: object): void }
+    | undefined
   plainSleep: { readonly from: number; readonly until: number } | undefined
   readonly awaitsGoroutines: boolean
   /** The goroutine that another thread has started for an actor, if this is that one or was started by it. */
