@@ -76,3 +76,9 @@ test('news of ends and heirs may come in any order', () => {
     }),
   )
 })
+
+test('a thread at the end of a chain of 20,000 replacements replaces all of them', () => {
+  const peers = new Peers(0)
+  for (let thread = 1; thread <= 20_000; thread++) peers.setReplacement(thread, thread + 1)
+  expect(peers.replacedBy(20_001)).toHaveLength(20_000)
+})

@@ -154,10 +154,11 @@ export class Peers {
   }
   /** The threads that `thread` replaces, directly or indirectly, as far as is known yet. */
   replacedBy(thread: number): number[] {
-    return this.#filter(({ replacement }) => replacement === thread).flatMap(other => [
-      other,
-      ...this.replacedBy(other),
-    ])
+    // A new thread asks this for each earlier replacement, so the records are searched only once.
+    const byReplacement = Map.groupBy(this.#all.keys(), other => this.replacementOf(other))
+    const replaced = new Set(byReplacement.get(thread))
+    for (const other of replaced) for (const earlier of byReplacement.get(other) ?? []) replaced.add(earlier)
+    return [...replaced]
   }
   /** The lost threads whose actors another thread may still revive. */
   get reviving(): number[] {
