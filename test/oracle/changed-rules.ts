@@ -27,6 +27,10 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       why: 'a cancelled job leaves its queue at once',
     },
     {
+      tests: /socket-calls\.threads\.slow.*dismiss cuts off a streamed reply/,
+      why: 'the stream of a session that is still valid goes on',
+    },
+    {
       tests: /mistakes\.threads.*createSystem \{"thread":2\}/,
       why: 'the message lists all options, and so also exitListeners',
     },

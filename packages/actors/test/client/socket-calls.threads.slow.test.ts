@@ -167,10 +167,11 @@ test('leaving a streamed reply or aborting it frees its place in limits.streams'
   await expect.poll(async () => Array.fromAsync(await page.talk.ask.rows())).toHaveLength(3)
 })
 
-test('dismiss cuts off a streamed reply, and lets a running call end', async () => {
-  const { api, page, ways } = await open()
+test("dismiss cuts off a revoked session's streamed reply, and lets its running call end", async () => {
+  const { api, page, ways, headers } = await open()
   const reply = page.talk.ask.slow()
   const values = await page.source.ask.numbers()
+  headers['authorization'] = 'eve'
   api.dismiss(user, () => true)
   await expect(Array.fromAsync(values)).rejects.toMatchObject({ code: 'unreachable' })
   expect([await reply, ways]).toEqual([1, ['websocket', 'websocket']])
