@@ -37,6 +37,8 @@ const SIZE = 19
 const HEADER_BYTES = 128
 
 const STEP = 2
+/** TAIL is stored once for each cache line of cells, because senders on several cores would compete for its own line. */
+const CELLS_PER_LINE = 8
 const FROZEN = 1
 const CLOSED = 1
 const SEALED = 2
@@ -83,7 +85,7 @@ export class Ring {
   readonly #capacity: number
   readonly #firstCell: number
   readonly #size: number
-  /** What `#findTail` has found: the first free position, and its cell. */
+  /** What `#findTail` has found: the first free position, and its cell. Later, it is a lower bound, like `#knownHead`. */
   #tail = 0
   #tailCell = 0n
   #tailFlags = 0
@@ -132,9 +134,14 @@ export class Ring {
     return Atomics.load(this.#words, this.#at + HEAD) & ~FROZEN
   }
   #findTail(): void {
-    let tail = Atomics.load(this.#words, this.#at + TAIL)
-    for (let lag = this.#load(tail); lag <= 0; lag = this.#load(tail))
+    // A sender starts where it has stopped, and looks at TAIL only if the others are far ahead.
+    let tail = this.#sent.count > 0 ? this.#tail : Atomics.load(this.#words, this.#at + TAIL)
+    for (let lag = this.#load(tail), steps = 1; lag <= 0; lag = this.#load(tail), steps++) {
       tail = lag === 0 ? (tail + STEP) | 0 : this.#head()
+      if (steps !== CELLS_PER_LINE / 2) continue
+      const shared = Atomics.load(this.#words, this.#at + TAIL)
+      if (((shared - tail) | 0) > 0) tail = shared
+    }
     this.#tail = tail
     this.#tailCell = cell[0]!
     this.#tailFlags = halves[CONTENT]! & FLAGS
@@ -214,7 +221,8 @@ export class Ring {
       this.#hasRoom = false
       const next = (this.#tail + STEP) | 0
       if (!this.#swapTail(next, block)) continue
-      Atomics.store(this.#words, this.#at + TAIL, next)
+      this.#tail = next
+      if ((next & (STEP * CELLS_PER_LINE - 1)) === 0) Atomics.store(this.#words, this.#at + TAIL, next)
       this.#sent.push(next)
       this.#sent.push(block)
       return 'ok'
