@@ -14,6 +14,12 @@ export const MAX_SHORT_STRING_LENGTH = 40
 /** The maximum number of bytes that `writePrimitive` writes. */
 export const MAX_PRIMITIVE_BYTES = 64
 
+/** By its first byte: the size of a primitive, except for a string whose length is in the second. */
+const SIZES = new Uint8Array(256).fill(1)
+for (let length = 0; length < 0x20; length++) SIZES[0xa0 + length] = 1 + length
+SIZES.set([9, 2, 3, 5], 0xcb)
+SIZES.set([2, 3, 5, 9, 3], 0xd0)
+
 const doubles = new Float64Array(1)
 const doubleBytes = new Uint8Array(doubles.buffer)
 /** True on a big-endian machine. msgpack stores doubles big-endian, so other machines must reverse the bytes. */
@@ -53,13 +59,12 @@ function writeInt(value: number, target: Uint8Array, at: number): number {
       target[at] = value
       return at + 1
     }
-    if (value < 0x100) {
-      target[at] = 0xcc
-      target[at + 1] = value
-      return at + 2
-    }
-    if (value < 0x10000) return write16(0xcd, value, target, at)
-    return write32(0xce, value, target, at)
+    // One path for all widths, or a counter that outgrows a width would make V8 compile all callers again.
+    const width = Number(value >= 0x100) + Number(value >= 0x10000)
+    const end = at + 1 + (1 << width)
+    target[at] = 0xcc + width
+    for (let to = end - 1, rest = value; to > at; to--, rest >>= 8) target[to] = rest
+    return end
   }
   if (value >= -0x20) {
     target[at] = value
@@ -123,6 +128,11 @@ export function readPrimitive(bytes: Uint8Array, at: number): unknown {
   if (token < 0x40) return token
   if (token >= 0xe0) return token - 0x100
   if (token >= 0xa0 && token < 0xc0) return readString(bytes, at + 1, token & 0x1f)
+  if (token >= 0xcc && token <= 0xce) {
+    let value = 0
+    for (let from = at + 1, end = at + SIZES[token]!; from < end; from++) value = (value << 8) | bytes[from]!
+    return value >>> 0
+  }
   switch (token) {
     case 0xc0:
       return null
@@ -133,12 +143,6 @@ export function readPrimitive(bytes: Uint8Array, at: number): unknown {
     case 0xcb:
       for (let i = 0; i < 8; i++) doubleBytes[BIG_ENDIAN ? i : 7 - i] = bytes[at + 1 + i]!
       return doubles[0]
-    case 0xcc:
-      return bytes[at + 1]
-    case 0xcd:
-      return (bytes[at + 1]! << 8) | bytes[at + 2]!
-    case 0xce:
-      return read32(bytes, at) >>> 0
     case 0xd0:
       return (bytes[at + 1]! << 24) >> 24
     case 0xd1:
@@ -199,25 +203,7 @@ function makeString(bytes: Uint8Array, at: number, length: number, slot: number)
 /** Returns the end offset of the primitive that `writePrimitive` wrote at `at`. */
 export function skipPrimitive(bytes: Uint8Array, at: number): number {
   const token = bytes[at]!
-  if (token >= 0xa0 && token < 0xc0) return at + 1 + (token & 0x1f)
-  switch (token) {
-    case 0xcb:
-      return at + 9
-    case 0xcc:
-    case 0xd0:
-      return at + 2
-    case 0xcd:
-    case 0xd1:
-    case 0xd4:
-      return at + 3
-    case 0xce:
-    case 0xd2:
-      return at + 5
-    case 0xd9:
-      return at + 2 + bytes[at + 1]!
-    default:
-      return at + 1
-  }
+  return at + (token === 0xd9 ? 2 + bytes[at + 1]! : SIZES[token]!)
 }
 
 /** Reads `count` consecutive primitives. */
