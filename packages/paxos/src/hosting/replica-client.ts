@@ -58,6 +58,7 @@ import {
   LEADER_TIMEOUT_MS,
   nextExpiry,
   TICK_INTERVAL_MS,
+  OPENING,
 } from './client/expiry.ts'
 import type { CallResult, Command } from './machine/command.ts'
 import { GroupRefused } from './group-errors.ts'
@@ -139,12 +140,13 @@ export const groupProxy = behavior(import.meta, {
       const once = keyed && keyInGroup(keyed.key!, keyed.handler)
       if (keyed !== undefined) [method, ...args] = writeCall({ ...keyed, key: undefined })
       if (key === MEMBERS) return callSupervisor(ctx, method, args)
-      const handler = handlerOf(ctx, method)
+      const handler = key === BEGIN ? OPENING : handlerOf(ctx, method)
       const ms = remainingTime(ctx)
       const asked = ms < Infinity
       const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
       admit(ctx)
       if (isIdle(state)) state.lastContactAt = clock(ctx)
+      if (key === BEGIN) state.fate = undefined // the opening has just found or founded a group of this name
       if (key === BEGIN && args[1] !== undefined) state.isKeyed = true
       // log the entity key before the command that creates the state, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined) enqueueOwn(ctx, ['key', args[1] as string])

@@ -23,10 +23,14 @@ const STALL_TIMEOUT_MS = 30_000
 const MAX_DEADLINE_MS = 86_400_000
 const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/recovery.md'
 
+/** Stands for the handler of the call that opens a group. If the group is deleted meanwhile, the opening starts again. */
+export const OPENING = '~opening'
+
 function giveUpAt(
-  { writtenAt }: ProxyState,
-  { startedAt, until, isNumbered }: WaitingCall & Partial<PendingWrite>,
+  { writtenAt, fate }: ProxyState,
+  { startedAt, until, isNumbered, handler }: WaitingCall & Partial<PendingWrite>,
 ): number {
+  if (handler === OPENING && fate === 'deleted') return startedAt
   if (isNumbered === true || until - startedAt <= MAX_DEADLINE_MS) return until
   return Math.min(until, Math.max(startedAt, writtenAt) + STALL_TIMEOUT_MS - DEADLINE_MARGIN_MS)
 }
@@ -46,7 +50,7 @@ export function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite
   const error =
     fate === undefined
       ? new NoQuorum({ group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen }, ran)
-      : new GroupRefused(`${group}: this group has been ${fate}`, false, ran)
+      : new GroupRefused(`${group}: this group has been ${fate}`, call.handler === OPENING, ran)
   if (reply === undefined) reportGivenUp(ctx, call, error)
   else reply.reject(error)
 }
