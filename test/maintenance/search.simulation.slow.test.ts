@@ -15,6 +15,7 @@ const KNOWN_SEEDS = new Map([
   [604, /stop a,b,c,d,e,f leave; start f,e,d; call all/],
   [19, /restore disk a.*restore disk b.*restore disk c/],
   [70, /restore disk a.*erase disk b.*restore disk a/],
+  [86, /decommission a.*restore disk b.*restore disk c/],
   [94, /erase disk a.*erase disk b.*erase disk c/],
   [77, /copy disk e.*erase disk e.*restore disk e/],
   [352, /start d,e,f.*erase disk a.*erase disk b.*erase disk c/],

@@ -17,6 +17,8 @@ export interface Voter {
   readonly state: 'current' | 'behind' | 'lost' | 'absent'
   /** Set if the replica's disk was restored or damaged. It votes again only once all other voters have answered it. */
   readonly isInDoubt?: true
+  /** Set if it is in doubt, and lacks an undecided entry of a whole replica. Only a leader can give it that. */
+  readonly needsLeader?: true
 }
 export interface GroupSafety {
   readonly name: string
@@ -43,6 +45,7 @@ export function judgeGroup(found: readonly FoundReplica[], { answered, capable, 
   const latest = found.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]!
   const decided = slot ?? Math.max(...found.map(replica => replica.decided))
   const members = latest.epoch >= 0 ? latest.voters : likelyVoters(found, latest.voters)
+  const undecided = found.filter(one => one.isWhole && found.every(other => one.last > other.decided))
   const voters = members.map((member): Voter => {
     const replica = found.find(one => one.member === member)
     const node = replica?.node ?? nodeOf(member)
@@ -51,7 +54,9 @@ export function judgeGroup(found: readonly FoundReplica[], { answered, capable, 
     // a replica whose behavior has been taken out of the program will never catch up, and must not hold up deployments
     const isCurrent = !capable.includes(node) || (replica.isWhole && replica.last >= decided)
     const isInDoubt = !isCurrent && !replica.isWhole && replica.epoch >= 0
-    return { member, node, state: isCurrent ? 'current' : 'behind', ...(isInDoubt && { isInDoubt }) }
+    const needsLeader = isInDoubt && undecided.some(({ last }) => last > replica.last)
+    const state = isCurrent ? 'current' : 'behind'
+    return { member, node, state, ...(isInDoubt && { isInDoubt }), ...(needsLeader && { needsLeader }) }
   })
   const spares = found.filter(({ member }) => !members.includes(member)).map(({ node }) => node)
   const isEmpty =
@@ -82,10 +87,11 @@ export function isUnderReplicated({ voters, latest, isEmpty }: GroupSafety): boo
 export function lacksMajority({ voters, latest, isEmpty }: GroupSafety): boolean {
   return !isEmpty && voters.filter(({ state }) => state === 'current' || state === 'behind').length < latest.quorum
 }
-/** Like `lacksMajority`, but also true if the majority needs a replica in doubt, which waits for a missing one. */
+/** Like `lacksMajority`, but also true if the majority needs a replica in doubt, which waits for a missing one or a leader. */
 export function refusesCalls(group: GroupSafety): boolean {
   const isIncomplete = group.voters.some(({ state }) => state === 'absent' || state === 'lost')
-  return lacksMajority(isIncomplete ? { ...group, voters: group.voters.filter(voter => !voter.isInDoubt) } : group)
+  const voters = group.voters.filter(voter => !(isIncomplete ? voter.isInDoubt : voter.needsLeader))
+  return lacksMajority({ ...group, voters })
 }
 /** True if the group has a voter on `node`, and no majority of current replicas beside that node and the `leaving` ones. */
 export function dependsOn({ voters, latest, isEmpty }: GroupSafety, node: string, leaving: readonly string[]): boolean {
