@@ -1,6 +1,6 @@
 // Buffered channels between threads, whose buffers are rings: the order of waiters, the way back to the home and to a new
 // ring, and memory.
-import { type Channel, select } from '@troupe/actors'
+import { type Channel, select, trySelect } from '@troupe/actors'
 import { describe, expect, test, vi } from 'vitest'
 import { collect, collectByHand, onCollected } from './collected.ts'
 import { chanOf, type Cores } from './cores.ts'
@@ -193,6 +193,60 @@ describe('trySend and tryReceive on a ring', () => {
       expect(sender!.tryReceive()).toBeUndefined()
       expect([1, 2, 3, 4].map(n => sender!.trySend(n))).toEqual([true, true, true, false])
       expect((await Promise.all(waits)).map(({ value }) => value)).toEqual([0, 1, 2])
+    }))
+
+  const pollers = [0, 1, 2].flatMap(sender => [0, 1, 2].map(receiver => ({ sender, receiver })))
+  test.each(pollers)('tries on thread $receiver find every value of thread $sender', ({ sender, receiver }) =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 64)
+      for (let round = 0; round < 20; round++) {
+        for (const n of upTo(64)) await ends[sender]!.send(n)
+        for (const n of upTo(64)) {
+          const got = round % 2 === 0 ? ends[receiver]!.tryReceive() : trySelect({ next: ends[receiver]!.receiving() })
+          expect(got?.value, `round ${round}`).toBe(n)
+          await cores.sim.sleep(0.1)
+        }
+      }
+    }),
+  )
+
+  test('a thread that tries now and then finds every value, while another receives most', () =>
+    onRings(async cores => {
+      const [sender, steady, poller] = everywhere<number>(cores, 8)
+      expect(poller!.tryReceive()).toBeUndefined()
+      for (const n of upTo(600)) {
+        await sender!.send(n)
+        expect(n % 35 === 34 ? poller!.tryReceive() : await steady!.receive()).toEqual({ value: n })
+        await cores.sim.sleep(0.1)
+      }
+      expect(chanOf(sender!).home).toBeDefined()
+    }))
+
+  test('a thread that has tried once finds a value after the home has passed many to itself', () =>
+    onRings(async cores => {
+      const [home, poller] = everywhere<number>(cores, 8)
+      expect(poller!.tryReceive()).toBeUndefined()
+      for (const n of upTo(1_000)) await home!.send(n).then(() => home!.receive())
+      await home!.send(7)
+      expect(poller!.tryReceive()).toEqual({ value: 7 })
+    }))
+
+  test('the first tryReceive finds the end of a channel that was closed before it was shared', () =>
+    onRings(async cores => {
+      const home = cores.channel<number>(0, { capacity: 2 })
+      home.close()
+      expect(cores.give(home, 1).tryReceive()?.done).toBe(true)
+    }))
+
+  test('the first tryReceive finds the end of a channel whose last value was large', () =>
+    onRings(async cores => {
+      const [home, sender, poller] = everywhere<string>(cores, 2)
+      await sender!.send(LARGE)
+      sender!.close()
+      await cores.sim.sleep(20)
+      expect((await home!.receive()).value).toBe(LARGE)
+      await cores.sim.sleep(20)
+      expect(poller!.tryReceive()?.done).toBe(true)
     }))
 
   test.each([0, 0.5, 20])('trySend counts exactly %i ms after a large value has sealed the ring', ms =>

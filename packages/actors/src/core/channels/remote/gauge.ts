@@ -5,6 +5,7 @@
 //   2     the number of slots that were ever taken, and three flags. Any thread changes this word atomically
 //   3     the slots in use at the home, less the taken slots that it knows of. Only the home writes this word
 //   4, 5  the address of the ring's seats, and the thread that owns the ring. They are valid while IS_LENT is set
+//   6     who has used `tryReceive` on a ring of the channel: AT_HOME and ELSEWHERE
 //
 // Invariants:
 // - Words 2 and 3, and the values of a listed ring, add up to the slots in use, including those whose values are on their
@@ -13,7 +14,7 @@
 // - A gauge exists from the moment that the first end leaves the home until no other local thread has one.
 import { birthOf, type ChannelKey, serialHigh, serialOf } from '../../frames/channel-frame.ts'
 
-const GAUGE_WORDS = 6
+const GAUGE_WORDS = 7
 const BUCKET_WORDS = 16 * GAUGE_WORDS
 /** The size of a process's table, in words. It has 262,144 gauges, and a channel that finds none free does without. */
 export const GAUGE_TABLE_WORDS: number = 2 ** 14 * BUCKET_WORDS
@@ -23,10 +24,13 @@ const TAKEN = 2
 const BASE = 3
 const RING = 4
 const RING_OWNER = 5
+const POLLING_RECEIVERS = 6
 const IS_CLOSED = 1
 const IS_POLLED = 2
 const IS_LENT = 4
 const COUNT_SHIFT = 3
+export const AT_HOME = 1
+export const ELSEWHERE = 2
 /** The first word of a gauge that a thread is about to fill in. */
 const RESERVED = -1
 
@@ -60,6 +64,7 @@ export class Gauge {
       Atomics.store(table, at + SERIAL, serialOf(key))
       Atomics.store(table, at + TAKEN, 0)
       Atomics.store(table, at + BASE, used)
+      Atomics.store(table, at + POLLING_RECEIVERS, 0)
       Atomics.store(table, at, tagOf(key))
       return new Gauge(table, at)
     }
@@ -80,6 +85,13 @@ export class Gauge {
   }
   markPolled(): void {
     if (!this.isPolled) Atomics.or(this.#words, this.#at + TAKEN, IS_POLLED)
+  }
+  /** Without a ring, `tryReceive` can miss a value. So a channel with polling receivers does not give up its ring for speed. */
+  get pollingReceivers(): number {
+    return Atomics.load(this.#words, this.#at + POLLING_RECEIVERS)
+  }
+  addPollingReceiver(where: typeof AT_HOME | typeof ELSEWHERE): void {
+    Atomics.or(this.#words, this.#at + POLLING_RECEIVERS, where)
   }
   get isClosed(): boolean {
     return (Atomics.load(this.#words, this.#at + TAKEN) & IS_CLOSED) !== 0

@@ -14,6 +14,7 @@ import { Alarm } from '../../timers.ts'
 import type { Chan } from '../channel.ts'
 import type { Home } from '../home.ts'
 import { encoded } from '../packed-value.ts'
+import { ELSEWHERE } from '../remote/gauge.ts'
 import { Carrier, retain } from '../value.ts'
 import type { Wait, WaitQueue } from '../waiter.ts'
 import { Port } from './port.ts'
@@ -91,10 +92,10 @@ export class RingControl {
 
   #canOpen(): boolean {
     const home = this.#home
-    const { chan, peers, buffer, state } = home
+    const { chan, peers, state } = home
     if (home.ringControl !== this || chan.port !== undefined || this.#misfits > 0) return false
     if (peers!.all.some(({ thread, early }) => thread >= FIRST_REMOTE_THREAD || Boolean(early?.size))) return false
-    if (state === 'closing' || (state === 'closed' && buffer.count === 0)) return false
+    if (state === 'closing') return false
     if (home.pauses > 0 || home.loans !== undefined || peers!.hasOwnFramesInTransit || peers!.placement.leaving)
       return false
     if (home.noSender ?? home.noReceiver ?? chan.broken ?? home.core.channels.closed) return false
@@ -162,7 +163,7 @@ export class RingControl {
 
   /** Gives up the ring if the home's thread only passes values to itself, which is faster in its own heap. */
   noteLocalUse(valuesInARow: number): void {
-    if (valuesInARow < this.#localValuesToSeal) return
+    if (valuesInARow < this.#localValuesToSeal || (this.#home.room!.gauge!.pollingReceivers & ELSEWHERE) !== 0) return
     this.#localValuesToSeal *= 2
     this.#isWanted = false
     this.#home.chan.leaveRing()

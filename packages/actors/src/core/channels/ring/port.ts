@@ -14,6 +14,7 @@ import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
 import { DRAINED, NOTHING } from '../home.ts'
 import { receivesBeforeMove } from '../moves/placement.ts'
+import { AT_HOME, ELSEWHERE } from '../remote/gauge.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
 import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
@@ -88,6 +89,7 @@ export class Port {
   #skippedPolls = 0
   #nextSkippedPolls = 1
   #isOwing = false
+  #hasPolled = false
   /** When this port last woke a thread, and the thread's count of pauses at that time. */
   #wokeAt = -Infinity
   #wokeAtPause = -1
@@ -179,6 +181,7 @@ export class Port {
   get(isTry: boolean): HeldValue {
     const reserved = this.#reserved(this.#receivers, isTry)
     if (this.#chan.port !== this) return NOTHING
+    if (isTry && !this.#hasPolled) this.#notePoll()
     const scratch = this.#rings.incoming
     const outcome = this.ring.pop(scratch, reserved)
     if (outcome === 'sealed') this.#chan.leaveRing()
@@ -189,6 +192,12 @@ export class Port {
     if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
     if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0) this.#checkPlacement()
     return value
+  }
+  #notePoll(): void {
+    const { home, proxy } = this.#chan
+    this.#hasPolled = true
+    if (home === undefined) proxy!.slots.findGauge()?.addPollingReceiver(ELSEWHERE)
+    else home.room!.gauge!.addPollingReceiver(AT_HOME)
   }
   /**
    * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several
