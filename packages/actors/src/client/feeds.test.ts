@@ -42,3 +42,39 @@ test('the feeds of a gateway that closes come back in one request', async () => 
   await vi.advanceTimersByTimeAsync(3_000)
   expect(sizes).toEqual([10, 10])
 })
+
+test.each([
+  { failures: 1, carrier: 'the second WebSocket' },
+  { failures: 9, carrier: 'the first event stream' },
+])('after $failures refused upgrades, $carrier carries the feeds', async ({ failures }) => {
+  vi.useFakeTimers()
+  const headers = { 'troupe-offer': 'hash', 'troupe-feeds': 'websocket' }
+  const streams: AbortSignal[] = []
+  const subscribed: number[] = []
+  let sockets = 0
+  vi.stubGlobal('fetch', (_: string, { body, signal }: RequestInit) => {
+    if (typeof body !== 'string') return Promise.resolve(new Response(null, { status: 204, headers }))
+    streams.push(signal!)
+    return Promise.resolve(new Response(new ReadableStream(), { headers }))
+  })
+  class Socket {
+    onopen?: () => void
+    onerror?: () => void
+    constructor() {
+      const isRefused = ++sockets <= failures
+      setTimeout(() => (isRefused ? this.onerror : this.onopen)?.(), 5)
+    }
+    send = (text: string): number => subscribed.push((JSON.parse(text) as { of: number }).of)
+    close(): void {}
+  }
+  vi.stubGlobal('WebSocket', Socket)
+  const ignore = (): void => {}
+  const feeds = new Feeds(new Requests('http://localhost/api', {}), {})
+  feeds.follow('/likes/value', { onData: ignore, missed: ignore, problem: ignore })
+  await vi.advanceTimersByTimeAsync(4_000)
+  expect({ sockets, subscribed, hasEnded: streams.map(({ aborted }) => aborted) }).toEqual(
+    failures === 1
+      ? { sockets: 2, subscribed: [1], hasEnded: [true] }
+      : { sockets: 2, subscribed: [], hasEnded: [false] },
+  )
+})

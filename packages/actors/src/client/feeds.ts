@@ -4,7 +4,7 @@
 // - There is at most one connection, and feeds ignore a replaced one. A replaced WebSocket first finishes its calls.
 // - An event stream has a fixed set of feeds. To change the set, a new stream replaces it, and each feed resumes after
 //   its last received event.
-// - While a WebSocket is slow to open, an event stream carries the feeds. Only one of the two delivers at a time.
+// - While a WebSocket is slow to open, or has failed to, an event stream carries the feeds. Only one of the two delivers at a time.
 // - Each feed's `from` is the time to request it, and one timer waits for the earliest.
 // - A connection that is idle for too long counts as dead, whatever state its socket reports.
 // - A WebSocket keeps the cookies that it opened with, and a page cannot see cookies change. So a feed is requested on
@@ -38,6 +38,7 @@ interface Connection {
   calls?: SocketCalls
   /** Ends the event stream; only set while one carries the feeds. */
   stream?: AbortController | undefined
+  socketTimer?: ReturnType<typeof setTimeout>
   /** When the feeds of a closing gateway are requested again. They share the time, so that they share a request. */
   retryAt?: number
 }
@@ -49,6 +50,8 @@ interface Connection {
 const BATCH_DELAY_MS = 20
 /** After this many WebSockets fail to open, the client uses event streams. A proxy may be blocking WebSockets. */
 const MAX_SOCKET_FAILURES = 2
+/** The pause before the next WebSocket. The one that failed may only have met a gateway that was closing. */
+const SOCKET_RETRY_MS = 1_000
 /** How long a WebSocket may take to open and deliver its first message. A proxy may never answer the upgrade. */
 const HANDSHAKE_TIMEOUT_MS = 5_000
 /** How long feeds wait for a WebSocket before an event stream carries them. By default, Vite's proxy opens none. */
@@ -122,6 +125,7 @@ export class Feeds {
   #close(): void {
     // unsubscribe first, so that the gateway frees the feeds' slots before the connection has closed
     for (const of of this.#feeds.keys()) this.#connection?.send?.({ of })
+    clearTimeout(this.#connection?.socketTimer)
     this.#connection?.ending.abort()
     this.#connection?.stream?.abort()
     this.#connection = undefined
@@ -173,12 +177,17 @@ export class Feeds {
       this.#runStream(signal, end).then(() => end(), end)
     }
     const fallBack = (): void => {
-      if (this.#connection === connection) this.#socketFailures++
+      if (this.#connection !== connection) return
+      this.#socketFailures++
       startStream()
+      connection.socketTimer = setTimeout(start, SOCKET_RETRY_MS)
+    }
+    const start = (): void => {
+      if (this.#wantsSocket) this.#runSocket(connection, startStream).then(() => cut(), fallBack)
+      else startStream()
     }
     this.#stale = false
-    if (this.#wantsSocket) this.#runSocket(connection, startStream).then(() => cut(), fallBack)
-    else startStream()
+    start()
   }
 
   async #runStream(signal: AbortSignal, onTimeout: () => void): Promise<void> {
@@ -197,7 +206,7 @@ export class Feeds {
 
   /** Resolves when the WebSocket ends. Rejects if it never carried a message. */
   #runSocket(connection: Connection, onSlow: () => void): Promise<void> {
-    connection.send = () => {}
+    if (!connection.stream) connection.send = () => {}
     return new Promise((resolve, reject) => {
       const socket = new WebSocket(this.#requests.socketUrl, 'troupe')
       let settle: () => void = reject
