@@ -9,8 +9,18 @@ const CALL_PAUSE_MS = 100
 const DEADLINE_MS = 30_000
 const [url, name] = process.argv.slice(2) as [string, string]
 
-// the client falls back to HTTP in silence, so the calls that really take a WebSocket are counted
+const log = (...parts: unknown[]): void => console.error(new Date().toISOString(), ...parts)
+
+// the client falls back to HTTP in silence, so its WebSockets are logged, and the calls that really take one are counted
 globalThis.WebSocket = class extends WebSocket {
+  constructor(...args: ConstructorParameters<typeof WebSocket>) {
+    super(...args)
+    log('WebSocket: connecting')
+    for (const type of ['open', 'error', 'close']) this.addEventListener(type, () => log(`WebSocket: ${type}`))
+    this.addEventListener('message', ({ data }) => {
+      if (/"again"|"maxBytes"/.test(data)) log(`WebSocket: ${data}`)
+    })
+  }
   override send(text: string): void {
     if (text.startsWith('{"args"')) record('progress', `WebSocket of ${name}`, '')
     super.send(text)
@@ -20,13 +30,13 @@ globalThis.WebSocket = class extends WebSocket {
 let isWorking = true
 process.once('message', () => (isWorking = false)).once('disconnect', () => process.exit(1))
 const fail = (error: unknown): void => {
-  console.error(new Date().toISOString(), error)
+  log(error)
   record('failure', name, String(error))
 }
 const { room } = client<Api>(url, { calls: 'websocket', problem: fail })
 await new Promise<void>(resolve => {
   const onState = (state: string): void => {
-    console.error(new Date().toISOString(), state)
+    log(state)
     if (state === 'open') resolve()
   }
   room.with({ state: onState }).on('counted', ([page, count]) => {
