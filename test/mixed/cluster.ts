@@ -81,13 +81,13 @@ export class MixedCluster extends ProcessCluster<Member> {
     return this.names.map(name => this.get(name))
   }
   /** `programs`: the folder of those of its release. The first one founds the cluster. */
-  async start(name: string, programs: string, within = PATIENCE, threads = 1): Promise<Member> {
+  async start(name: string, programs: string, within = PATIENCE, threads = 1, listsItself = false): Promise<Member> {
     const { address } = this
     const node = {
       name,
       cluster: 'mixed',
       listen: address(name),
-      join: this.names.map(address),
+      join: [...this.names, ...(listsItself ? [name] : [])].map(address),
       within,
     }
     const options = { threads, dataDir: this.dataDir(name), node }

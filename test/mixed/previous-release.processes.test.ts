@@ -41,5 +41,6 @@ test('a node of 0.6.0 forms no cluster with this release, and the refusal names 
   await expect.poll(() => running.stderr).toContain(`node old cannot join: ${refusal}`)
   for (const name of cluster.names) await cluster.kill(name)
   await cluster.start('old', old, undefined, 0)
-  await expect(cluster.start('newer', programs, 5_000, 0)).rejects.toThrow(refusal)
+  // It has its own address in `join`, so it could found a second cluster.
+  await expect(cluster.start('newer', programs, 5_000, 0, true)).rejects.toThrow(refusal)
 })

@@ -75,7 +75,7 @@ export interface RefereeSettings {
   readonly isCaller: boolean
 }
 
-export type NotConnected = 'refused' | 'replaced' | 'self' | 'unreachable' | 'rejected' | 'expelled'
+export type NotConnected = 'refused' | 'replaced' | 'self' | 'unreachable' | 'rejected' | 'incompatible' | 'expelled'
 export type MembershipEvent =
   /** A clock tick, at least every `MembershipTimes.tick` ms. The first one starts the protocol. */
   | { readonly kind: 'tick' }
@@ -87,6 +87,7 @@ export type MembershipEvent =
    * A `connect` has failed. `refused`: no process listens at any of the addresses. `replaced`: another node answers
    * there. Both prove that a node which was there has ended. `self`: this node has dialed itself. `unreachable`:
    * nothing is known. `rejected` and `expelled`: the other node refused the handshake (`Membership.objection` there).
+   * `incompatible`: the two nodes run releases that form no cluster.
    */
   | {
       readonly kind: 'failed'

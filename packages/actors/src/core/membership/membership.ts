@@ -278,7 +278,8 @@ export class Membership {
     if (reason === CANNOT_CHECK && address !== undefined) this.#referee?.postponeClaim(this.#now)
     if (why === 'expelled' && this.#obeys(id ?? this.id))
       return this.#expel(id ?? this.id, reason ?? 'the other node gave no reason')
-    if (why === 'rejected') this.#refused(undefined, reason ?? 'the other node gave no reason')
+    if (why === 'rejected' || why === 'incompatible')
+      this.#refused(undefined, reason ?? 'the other node gave no reason')
     const peer = id === undefined ? undefined : this.#peers.get(id)
     if (peer === undefined) return
     peer.link.failed(this.#now)

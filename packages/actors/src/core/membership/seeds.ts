@@ -9,6 +9,7 @@
 // - A node may recognize its own address only by dialing itself. Until all seeds are identified, it counts as a
 //   candidate.
 // - With an expected size, a node founds a cluster only while that many nodes support it.
+// - A node founds no cluster while a seed runs an incompatible release, since the two clusters could never merge.
 // - A remembered member is dialed like a seed until this node is admitted, but gives no right to found a cluster.
 import type { MembershipEffect, MembershipSettings, NotConnected } from './events.ts'
 import type { MemberPeer } from './peer/peer.ts'
@@ -28,6 +29,8 @@ interface Seed {
   retries: number
   /** True if no other node listened at the address on the last attempt. */
   absent: boolean
+  /** True if a node of an incompatible release answered at the address on the last attempt. */
+  isIncompatible: boolean
   /** True if the address is known not to be this node's own. */
   isForeign: boolean
   /**
@@ -98,6 +101,7 @@ export class Seeds {
         retryAt: now,
         retries: 0,
         absent: false,
+        isIncompatible: false,
         isForeign: false,
         isSelf: false,
         reason: 'nobody has answered yet',
@@ -129,10 +133,12 @@ export class Seeds {
       Object.assign(seed, { dialing: false, absent: true, isSelf: true, retryAt: now + this.#times.retry[1] })
       return
     }
-    const absent = why === 'refused' || (seed.isRemembered && seed.retries + 1 >= MAX_REMEMBERED_FAILURES)
+    const isIncompatible = why === 'incompatible'
+    const isGivenUp = seed.isRemembered && !isIncompatible && seed.retries + 1 >= MAX_REMEMBERED_FAILURES
+    const absent = why === 'refused' || isGivenUp
     const [first, longest] = this.#times.retry
     const retryAt = now + backoffMs(first, seed.retries++, longest)
-    Object.assign(seed, { id: undefined, dialing: false, absent, reason, retryAt })
+    Object.assign(seed, { id: undefined, dialing: false, absent, isIncompatible, reason, retryAt })
     seed.isForeign ||= why !== 'unreachable' // a refusal shows that the seed is not this node's own address
   }
 
@@ -182,7 +188,7 @@ export class Seeds {
   /** True if the node at this seed may still report a running cluster. */
   #awaits(seed: Seed, peers: ReadonlyMap<NodeId, MemberPeer>, now: number): boolean {
     if (seed.absent) return false
-    if (seed.id === undefined) return now - this.#addedAt < this.#times.found
+    if (seed.id === undefined) return seed.isIncompatible || now - this.#addedAt < this.#times.found
     const last = peers.get(seed.id)?.last
     return last === undefined || last.at < 0 || !last.knows
   }

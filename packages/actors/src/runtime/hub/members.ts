@@ -469,6 +469,8 @@ function whyFailed(failures: readonly HandshakeFailure[]): {
       return { why: 'replaced', reason }
     case 'self':
       return { why: 'self' }
+    case 'version':
+      return { why: 'incompatible', reason }
     case 'busy':
     case 'late':
     case 'duplicate':
