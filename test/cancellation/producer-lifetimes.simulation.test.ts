@@ -374,7 +374,7 @@ describe.for(['leaves', 'is upgraded'])('when the node of a stage %s', how => {
     await sim.spawn(owner, [[codeOf(ctx => body(ctx, node(runs++ === 0 ? 'b' : 'a', 1))), { kind: 'service' }]])
     await sim.sleep(500)
   }
-  test('its service on another node drains, and starts again', () =>
+  test("a stage's service on another node drains, and starts again", () =>
     staged(async (sim, cluster) => {
       const jobs = Array.from({ length: 100 }, (_, job) => job)
       const left = [...jobs]

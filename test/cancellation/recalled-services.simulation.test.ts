@@ -75,7 +75,7 @@ describe.for([0, 1])('with %i nodes', nodes => {
         )
       }),
     )
-    test('lets a service finish its writes before the stopping hook of its own actor runs', () =>
+    test('a shutdown lets a service finish its writes before the stopping hook of its own actor runs', () =>
       staged(async sim => {
         await sim.spawn(meter, { target: await spawnArchive(sim, undefined, tidyArchive), how: 'enqueue' })
         await end(sim)

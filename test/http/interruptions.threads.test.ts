@@ -77,24 +77,24 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
   }
   const RETRY = { 'troupe-again': '100' }
 
-  test('runs again after a cut, and only a persistent actor takes the first chunks back', async () => {
+  test('an upload runs again after a cut, and only a persistent actor takes the first chunks back', async () => {
     const post = await open()
     expect(await post('add', bodyOf(2, 'cut'))).toBe('status 409')
     const total = await post('add', bodyOf(3, 'whole'), RETRY)
     expect(total).toEqual(kind === 'plain' ? expect.toSatisfy((chunks: number) => chunks > 3) : 3)
     expect(await post('add', bodyOf(3, 'whole'), RETRY)).toBe(total)
   })
-  test('is not remembered under its idempotency key if the handler has caught the cut', async () => {
+  test('an upload is not remembered under its idempotency key if the handler has caught the cut', async () => {
     const post = await open()
     expect(await post('tryAdd', bodyOf(2, 'cut'))).toBe('cut')
     expect(await post('tryAdd', bodyOf(3, 'whole'), RETRY)).toBe('whole')
   })
-  test('is confirmed as a tell only when it is whole', async () => {
+  test('an upload is confirmed as a tell only when it is whole', async () => {
     const post = await open()
     expect(await post('tryAdd?tell', bodyOf(2, 'cut'))).toBe('status 400')
     expect(await post('tryAdd?tell', bodyOf(3, 'whole'), RETRY)).toBe('status 202')
   })
-  test('may outlast turnLimit while chunks come', async () => {
+  test('an upload may outlast turnLimit while chunks come', async () => {
     const post = await open({ turnLimit: 1_000 })
     expect(await post('add', bodyOf(26, 'whole', 50))).toBe(26)
   })

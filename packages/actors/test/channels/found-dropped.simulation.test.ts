@@ -51,17 +51,19 @@ function overwrite(cores: Cores, on: number): void {
 }
 
 describe('an end in a buffered value that is never received', () => {
-  test.each([0, 1] as const)('is released when the channel is garbage collected, if thread %i has sent it', on =>
-    onCollected(cores =>
-      leavesNothing(cores, [], on, async value => {
-        const home = cores.channel<Job>(0, { capacity: 2 })
-        await [home, cores.give(home, 1)][on]!.send(value)
-        expect(pins(cores, on)).toBeGreaterThan(1)
-      }),
-    ),
+  test.each([0, 1] as const)(
+    'the end is released when its carrier channel is garbage collected, if thread %i has sent it',
+    on =>
+      onCollected(cores =>
+        leavesNothing(cores, [], on, async value => {
+          const home = cores.channel<Job>(0, { capacity: 2 })
+          await [home, cores.give(home, 1)][on]!.send(value)
+          expect(pins(cores, on)).toBeGreaterThan(1)
+        }),
+      ),
   )
 
-  test('does not keep its own channel in memory', () =>
+  test('the buffered end does not keep its own channel in memory', () =>
     onCollected(async cores => {
       const home = cores.channel<unknown>(0, { capacity: 2 })
       cores.give(home, 1)
@@ -70,7 +72,7 @@ describe('an end in a buffered value that is never received', () => {
       expect(others(cores, [])).toEqual([0, 0])
     }))
 
-  test.each([0, 1])('works on thread %i after all other threads had dropped the channel', to =>
+  test.each([0, 1])('the buffered end works on thread %i after all other threads had dropped the channel', to =>
     onCollected(async cores => {
       const [home, replies] = [cores.channel<Job>(0, { capacity: 2 }), cores.channel<number>(0, { capacity: 1 })]
       cores.give(home, 1)

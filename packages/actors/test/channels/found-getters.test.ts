@@ -35,7 +35,7 @@ describe('a getter in the value', () => {
       expect(granted).toBe(0)
     }))
 
-  test('that sends as well does not overfill a ring', () =>
+  test('a getter that sends as well does not overfill a ring', () =>
     onCores(
       async cores => {
         const channel = cores.give(cores.channel<object>(0, { capacity: 2 }), 1)

@@ -202,7 +202,7 @@ test('who has something under way to the home that has come hears of it when the
 })
 
 describe.each([0, 4])("a retiring thread's home with capacity %i", capacity => {
-  test.each(['a send', 'an end'])('survives %s that reaches the successor ahead of it', first =>
+  test.each(['a send', 'an end'])('the home survives %s that reaches the successor ahead of it', first =>
     onCores(async cores => {
       const end = cores.give(cores.channel<number>(1, { capacity }), 0)
       await cores.sim.sleep(10)

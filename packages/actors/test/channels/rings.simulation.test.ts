@@ -67,44 +67,48 @@ describe.each(upTo(5))('waiters are served in their order of arrival, seed %i', 
   const THREADS = [1, 2, 1, 0, 2, 2, 0, 1]
   const cases = [1, 3, 32].flatMap(capacity => [-1, 0, 3].map(largeAt => ({ capacity, largeAt })))
 
-  test.each(cases)('receivers, with capacity $capacity and a large value at $largeAt', ({ capacity, largeAt }) =>
-    onRings(
-      async cores => {
-        const ends = everywhere<[number, string?]>(cores, capacity)
-        const waits: Promise<[number, string?] | undefined>[] = []
-        for (const [n, thread] of THREADS.entries()) {
-          waits.push(cores.receive(ends[thread]!, n % 3 === 2 ? 'select' : 'receive'))
-          await cores.sim.sleep(3)
-        }
-        for (const n of THREADS.keys()) await ends[seed % 3]!.send(n === largeAt ? [n, LARGE] : [n])
-        expect((await Promise.all(waits)).map(value => value![0])).toEqual([...THREADS.keys()])
-      },
-      { seed },
-    ),
+  test.each(cases)(
+    'receivers keep their order, with capacity $capacity and a large value at $largeAt',
+    ({ capacity, largeAt }) =>
+      onRings(
+        async cores => {
+          const ends = everywhere<[number, string?]>(cores, capacity)
+          const waits: Promise<[number, string?] | undefined>[] = []
+          for (const [n, thread] of THREADS.entries()) {
+            waits.push(cores.receive(ends[thread]!, n % 3 === 2 ? 'select' : 'receive'))
+            await cores.sim.sleep(3)
+          }
+          for (const n of THREADS.keys()) await ends[seed % 3]!.send(n === largeAt ? [n, LARGE] : [n])
+          expect((await Promise.all(waits)).map(value => value![0])).toEqual([...THREADS.keys()])
+        },
+        { seed },
+      ),
   )
 
-  test.each(cases)('senders, with capacity $capacity and a large value at $largeAt', ({ capacity, largeAt }) =>
-    onRings(
-      async cores => {
-        const ends = everywhere<[number, string?]>(cores, capacity)
-        while (ends[0]!.trySend([-1]));
-        const sends: Promise<void>[] = []
-        for (const [n, thread] of THREADS.entries()) {
-          sends.push(ends[thread]!.send(n === largeAt ? [n, LARGE] : [n]))
-          await cores.sim.sleep(3)
-        }
-        const received: number[] = []
-        for (const _ of upTo(capacity + THREADS.length)) received.push((await ends[seed % 3]!.receive()).value![0])
-        expect(received.slice(capacity)).toEqual([...THREADS.keys()])
-        await Promise.all(sends)
-      },
-      { seed },
-    ),
+  test.each(cases)(
+    'senders keep their order, with capacity $capacity and a large value at $largeAt',
+    ({ capacity, largeAt }) =>
+      onRings(
+        async cores => {
+          const ends = everywhere<[number, string?]>(cores, capacity)
+          while (ends[0]!.trySend([-1]));
+          const sends: Promise<void>[] = []
+          for (const [n, thread] of THREADS.entries()) {
+            sends.push(ends[thread]!.send(n === largeAt ? [n, LARGE] : [n]))
+            await cores.sim.sleep(3)
+          }
+          const received: number[] = []
+          for (const _ of upTo(capacity + THREADS.length)) received.push((await ends[seed % 3]!.receive()).value![0])
+          expect(received.slice(capacity)).toEqual([...THREADS.keys()])
+          await Promise.all(sends)
+        },
+        { seed },
+      ),
   )
 })
 
 describe('a waiter that could have been served is not passed over', () => {
-  test.each([0, 1, 2])('by a close on thread %i, which has just made room for its value', closer =>
+  test.each([0, 1, 2])('a close on thread %i spares a waiting sender for which it has just made room', closer =>
     onRings(async cores => {
       const ends = everywhere<number>(cores, 1)
       const sender = ends[(closer + 1) % 3]!
@@ -123,7 +127,7 @@ describe('a waiter that could have been served is not passed over', () => {
     }),
   )
 
-  test('by the case of its select that becomes ready after a burst', () =>
+  test('a select is not passed over by its own case that becomes ready after a burst', () =>
     onRings(async cores => {
       const [receiver, sender] = everywhere<number>(cores, 64)
       const quit = cores.channel<void>(0, { capacity: 1 })
@@ -274,7 +278,7 @@ describe('a channel returns to a ring', () => {
     expect([sender!.trySend(7), receiver!.tryReceive()]).toEqual([true, { value: 7 }])
   }
 
-  test.each([0, 1, 2])('after thread %i has received a large value', thread =>
+  test.each([0, 1, 2])('a channel gets a new ring after thread %i has received a large value', thread =>
     onRings(async cores => {
       const ends = everywhere<unknown>(cores, 4)
       await ends[1]!.send(LARGE)
@@ -285,7 +289,7 @@ describe('a channel returns to a ring', () => {
     }),
   )
 
-  test('after its home has moved, with its values', () =>
+  test('a channel gets a new ring after its home has moved, with its values', () =>
     onRings(async cores => {
       const ends = everywhere<unknown>(cores, 4)
       await ends[1]!.send({ first: true })
@@ -295,7 +299,7 @@ describe('a channel returns to a ring', () => {
       await passesWithoutHome(cores, ends)
     }))
 
-  test('after the loss of a sender, whose values stay', () =>
+  test('a channel gets a new ring after the loss of a sender, whose values stay', () =>
     onRings(async cores => {
       cores.sim.on('threadLost', () => {})
       const [home, lost, other] = everywhere<number>(cores, 4)
@@ -306,7 +310,7 @@ describe('a channel returns to a ring', () => {
       expect(hasRing(home!)).toBe(true)
     }))
 
-  test('with more cells, when its values have outgrown the first', () =>
+  test('a channel gets a ring with more cells when its values have outgrown the first', () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 1_000_000)
       for (const n of upTo(3_000)) expect(sender!.trySend(n)).toBe(true)
@@ -315,7 +319,7 @@ describe('a channel returns to a ring', () => {
       expect(upTo(3_000).map(() => receiver!.tryReceive()?.value)).toEqual(upTo(3_000))
     }))
 
-  test('when another thread uses it, after one thread has passed values only to itself', () =>
+  test('a channel gets a ring again when another thread uses it, after one thread has passed values only to itself', () =>
     onRings(async cores => {
       const ends = everywhere<unknown>(cores, 4)
       for (const n of upTo(1_000)) {
@@ -328,7 +332,7 @@ describe('a channel returns to a ring', () => {
       await passesWithoutHome(cores, ends)
     }))
 
-  test('when the arena has room again, and loses no value while it is full', () =>
+  test('a channel gets a ring when the arena has room again, and loses no value while it is full', () =>
     onRings(async cores => {
       const ends = everywhere<unknown>(cores, 100)
       for (const n of upTo(100)) await ends[1]!.send([n, 'x'.repeat(100_000)])
@@ -347,7 +351,7 @@ describe('the memory of rings', () => {
     return cores.core(0).channels.ensureRings().arena.takenBytes
   }
 
-  test('stays flat while channels come and go, with unread values', () =>
+  test('ring memory stays flat while channels come and go, with unread values', () =>
     onCollected(
       async cores => {
         const sizes: number[] = []
@@ -365,7 +369,7 @@ describe('the memory of rings', () => {
       { rings: true },
     ))
 
-  test('is given back by an idle channel whose values have been received', () =>
+  test('ring memory is given back by an idle channel whose values have been received', () =>
     onRings(async cores => {
       const [home, sender] = everywhere<string>(cores, 200)
       for (const _ of upTo(200)) await sender!.send('x'.repeat(2_000))
@@ -374,7 +378,7 @@ describe('the memory of rings', () => {
       expect(takenBytes(cores)).toBeLessThan(full / 10)
     }))
 
-  test('is given back by an idle channel that has held many values, which stays on a ring', () =>
+  test('ring memory is given back by an idle channel that has held many values, which stays on a ring', () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 20_000)
       for (const n of upTo(10_000)) await sender!.send(n)
@@ -391,7 +395,7 @@ describe('the memory of rings', () => {
       expect(await waiting).toEqual({ value: 7 })
     }))
 
-  test('is given back by a lost thread, for its values and for its own rings', () =>
+  test('ring memory is given back by a lost thread, for its values and for its own rings', () =>
     onRings(async cores => {
       cores.sim.on('threadLost', () => {})
       let lost = 0
