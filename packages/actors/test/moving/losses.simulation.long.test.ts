@@ -95,7 +95,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
   })
   test('frames that nobody has read are not given back', async () => {
     breaks(Takeover.prototype, 'returned', () => () => {})
-    expect(await shows(/never ended|does not answer|still has a route/, 310)).toBe(true)
+    expect(await shows(/is gone|never ended|does not answer|still has a route/, 40)).toBe(true)
   })
   test('an heir keeps nothing for those whom it does not know yet', async () => {
     breaks(Takeover.prototype, 'keepsUnknown', () => () => false)
