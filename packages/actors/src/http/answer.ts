@@ -59,9 +59,13 @@ function writeOrThrow(answer: HttpAnswer, to: ServerResponse): void {
 async function pipeStream(body: Stream, to: ServerResponse): Promise<void> {
   const chunks = inPieces(body)
   let resume: (() => void) | undefined
+  let stall: NodeJS.Timeout | undefined
+  let isClosed = false
   // one listener for all waits: compression middleware passes `on` to its own stream, where a `once` would leak
   to.on('drain', () => resume?.())
   to.once('close', () => {
+    isClosed = true
+    clearTimeout(stall)
     resume?.()
     void chunks.return?.()
   })
@@ -74,7 +78,7 @@ async function pipeStream(body: Stream, to: ServerResponse): Promise<void> {
     }
     to.end()
     // the client may never read the rest
-    setTimeout(() => to.writableFinished || to.destroy(), STALL_TIMEOUT_MS).unref()
+    if (!isClosed) stall = setTimeout(() => to.writableFinished || to.destroy(), STALL_TIMEOUT_MS).unref()
   } catch {
     to.destroy() // so the client can tell that the body is incomplete
   }
