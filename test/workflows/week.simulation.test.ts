@@ -8,7 +8,10 @@ import { liveWeek } from './week/week.ts'
 const WEEKS = Number(process.env['WEEKS'] ?? 20)
 const SEED = process.env['SEED']
 
-test.for(SEED === undefined ? seedsFrom(1, WEEKS) : [Number(SEED)])('seed %i', async seed => {
+/** In this week, a node crashes just after a shard has moved there, while the shard's runs still finish their steps. */
+const CRASH_DURING_MOVE = 20_024_062
+
+test.for(SEED === undefined ? [...seedsFrom(1, WEEKS), CRASH_DURING_MOVE] : [Number(SEED)])('seed %i', async seed => {
   const { faults, diary, effects } = await liveWeek(seed)
   if (SEED !== undefined) console.log(diary.join('\n'))
   expect(faults).toEqual({})

@@ -55,7 +55,7 @@ export class Fleet {
     application.state = 'stopping'
     if (how === 'leave') await this.#leave(node, application.release)
     else if (how === 'close') await node.system.close({ deadline: STOP_MS })
-    else this.#referee.hasSeenCrash = true
+    else this.#referee.onCrash()
     node.system.crash()
     application.exit.resolve()
     application.state = how === 'crash' ? 'crashed' : 'stopped'

@@ -1,6 +1,6 @@
 // Watches what steps, undos and receives do, as the services that they call would, and records each broken promise.
 //
-// Invariant: a crash excuses only the repeat of what ran on the crashed node, and the loss of events.
+// Invariant: a crash excuses only the repeat of what ran on the crashed node or was moving there, and the loss of events.
 import type { Step } from '@troupe/actors/persistent'
 import type { Simulation } from '@troupe/actors/testing'
 import type { Application, Release } from './application.ts'
@@ -14,6 +14,9 @@ interface Attempt {
   readonly step: Step
 }
 
+/** A run whose shard has crashed stops within this time. Its step gets 3 s of it. */
+const ORPHAN_STOP_MS = 5_000
+
 export class Referee {
   /** The first example of each kind of fault. */
   readonly faults: Record<string, string> = {}
@@ -21,7 +24,8 @@ export class Referee {
   readonly diary: string[] = []
   /** The releases whose limits may be in force. */
   releases: Release[] = []
-  hasSeenCrash = false
+  /** When a node last crashed. */
+  #crashedAt = -Infinity
   /** True while one node closes and others go on. A step of a run that was moving there gets only 3 s. */
   closesAlone = false
   /** The broken steps up to this id work again. */
@@ -41,6 +45,13 @@ export class Referee {
 
   constructor(now: () => number) {
     this.#now = now
+  }
+
+  get hasSeenCrash(): boolean {
+    return this.#crashedAt > -Infinity
+  }
+  onCrash(): void {
+    this.#crashedAt = this.#now()
   }
 
   note(text: string): void {
@@ -72,7 +83,8 @@ export class Referee {
     if (action.fate === 'fine') this.#final.set(action.id, attempt)
     step.signal.addEventListener('abort', () => {
       const isStopped = String(step.signal.reason).includes('its actor stops')
-      if (isStopped && this.closesAlone && node.state !== 'stopping') this.#final.delete(action.id)
+      const mayHaveLostShard = this.closesAlone || this.#now() - this.#crashedAt < ORPHAN_STOP_MS
+      if (isStopped && mayHaveLostShard && node.state !== 'stopping') this.#final.delete(action.id)
     })
     try {
       await work(step)
