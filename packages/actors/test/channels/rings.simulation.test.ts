@@ -226,6 +226,22 @@ describe('trySend and tryReceive on a ring', () => {
       expect(chanOf(sender!).home).toBeDefined()
     }))
 
+  test.each([1, 40])('a channel outlives the worker that made it, once another thread has polled %i values', count =>
+    onRings(async cores => {
+      cores.sim.on('threadLost', () => {})
+      const made = cores.channel<number>(1, { capacity: 64 })
+      const [sender, poller] = [cores.give(made, 2), cores.give(made, 0)]
+      await cores.sim.sleep(10)
+      for (const n of upTo(50)) await sender.send(n)
+      expect(upTo(count).map(() => poller.tryReceive()?.value)).toEqual(upTo(count))
+      await cores.sim.sleep(20)
+      cores.sim.loseThread(1)
+      await cores.sim.sleep(50)
+      await sender.send(50)
+      expect(upTo(51 - count).map(() => poller.tryReceive()?.value)).toEqual(upTo(51).slice(count))
+    }),
+  )
+
   test('a thread that has tried once finds a value after the home has passed many to itself', () =>
     onRings(async cores => {
       const [home, poller] = everywhere<number>(cores, 8)

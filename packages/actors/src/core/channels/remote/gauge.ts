@@ -86,7 +86,7 @@ export class Gauge {
   markPolled(): void {
     if (!this.isPolled) Atomics.or(this.#words, this.#at + TAKEN, IS_POLLED)
   }
-  /** Without a ring, `tryReceive` can miss a value. So a channel with polling receivers does not give up its ring for speed. */
+  /** Without a ring, `tryReceive` can miss a value. So a channel with polling receivers keeps its ring where it can. */
   get pollingReceivers(): number {
     return Atomics.load(this.#words, this.#at + POLLING_RECEIVERS)
   }

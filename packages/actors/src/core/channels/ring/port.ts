@@ -90,6 +90,7 @@ export class Port {
   #nextSkippedPolls = 1
   #isOwing = false
   #hasPolled = false
+  #isRequestingHome = false
   /** When this port last woke a thread, and the thread's count of pauses at that time. */
   #wokeAt = -Infinity
   #wokeAtPause = -1
@@ -181,7 +182,7 @@ export class Port {
   get(isTry: boolean): HeldValue {
     const reserved = this.#reserved(this.#receivers, isTry)
     if (this.#chan.port !== this) return NOTHING
-    if (isTry && !this.#hasPolled) this.#notePoll()
+    if (isTry) this.#notePoll()
     const scratch = this.#rings.incoming
     const outcome = this.ring.pop(scratch, reserved)
     if (outcome === 'sealed') this.#chan.leaveRing()
@@ -190,14 +191,22 @@ export class Port {
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)
     if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
-    if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0) this.#checkPlacement()
+    if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0 && !this.#isRequestingHome) this.#checkPlacement()
     return value
   }
+  /** The only receiver gets the home from a worker, which could be lost. It asks later, so that a loop of tries ends first. */
   #notePoll(): void {
     const { home, proxy } = this.#chan
+    const gauge = home === undefined ? proxy!.slots.findGauge() : home.room!.gauge
+    if (!this.#hasPolled) gauge?.addPollingReceiver(home === undefined ? ELSEWHERE : AT_HOME)
     this.#hasPolled = true
-    if (home === undefined) proxy!.slots.findGauge()?.addPollingReceiver(ELSEWHERE)
-    else home.room!.gauge!.addPollingReceiver(AT_HOME)
+    if (proxy === undefined || proxy.entry.homeThread === 0 || this.#isRequestingHome) return
+    if (this.#seats.haveOthersTried(RECEIVERS)) return
+    this.#isRequestingHome = true
+    this.#core.later(0, () => {
+      this.#isRequestingHome = false
+      if (this.#isAttached()) proxy.requestHome()
+    })
   }
   /**
    * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several
