@@ -101,7 +101,8 @@ export class Cores {
   call(end: AnyEnd): Promise<void> {
     const chan = chanOf(end)
     return this.until(() => {
-      chan.proxy?.requestHome()
+      // A home with a ring moves only to a thread that has joined the ring.
+      ;(chan.remote ?? chan.proxy)?.requestHome()
       return chan.home !== undefined
     })
   }

@@ -123,9 +123,9 @@ describe.each(range(Math.ceil(Number(process.env['SEEDS'] ?? 50) / 10)))('drain(
       const { a, b, ref } = await setUp(cluster, 'mailbox')
       const { adopt } = Channels.prototype
       // A node refuses if it begins to close just then.
-      using _ = vi.spyOn(Channels.prototype, 'adopt').mockImplementation(function (this: Channels, state, from) {
+      using _ = vi.spyOn(Channels.prototype, 'adopt').mockImplementation(function (this: Channels, state, from, ring) {
         if (from >= FIRST_REMOTE_THREAD) throw new NodeRefused('this thread ends, too')
-        adopt.call(this, state, from)
+        adopt.call(this, state, from, ring)
       })
       for (const job of range(40)) await ref.ask.add(job)
       expect((await b.drain()).channels).toMatchObject([{ why: 'all other nodes leave the cluster, too' }])

@@ -348,33 +348,36 @@ describe('what has come before its turn, which never comes', () => {
   test.each(['wait', 'dropOldest'] as const)(
     'is let go where what came before it is lost, and the channel: %s',
     overflow =>
-      onCollected(async cores => {
-        const letters: unknown[] = []
-        cores.sim.on('deadLetter', letter => void letters.push(letter))
-        const ends = await overtaken(cores, 0, 2, overflow)
-        const { sender, home } = ends
-        const known = cores.core(0).channels.entries.size
-        const value = job(cores, 0)
-        const arrive = cores.giving(value.reply) // once more, and on its way elsewhere
-        const fate = cores.fate(sender.send(value))
-        await cores.until(() => early(ends) > 0)
-        // it does not hear from the sender's thread that what it has sent is lost
-        const release = cores.hold(0, 2)
-        cores.sim.loseThread(1)
-        ends.release()
-        await cores.sim.sleep(50)
-        expect(chanOf(home).broken).toBeDefined()
-        release()
-        await fate
-        await collectAllBut(cores, home, sender)
-        expect(pins(cores, 0)).toBe(1)
-        arrive(0)
-        await collectAllBut(cores, home, sender)
-        expect(pins(cores, 0)).toBe(0)
-        expect(cores.core(0).channels.entries.size).toBe(known)
-        const lost = { to: expect.anything(), method: 'send', reason: 'lost', count: 1 }
-        expect(letters).toEqual(overflow === 'wait' ? [] : [lost, lost])
-      }),
+      onCollected(
+        async cores => {
+          const letters: unknown[] = []
+          cores.sim.on('deadLetter', letter => void letters.push(letter))
+          const ends = await overtaken(cores, 0, 2, overflow)
+          const { sender, home } = ends
+          const known = cores.core(0).channels.entries.size
+          const value = job(cores, 0)
+          const arrive = cores.giving(value.reply) // once more, and on its way elsewhere
+          const fate = cores.fate(sender.send(value))
+          await cores.until(() => early(ends) > 0)
+          // it does not hear from the sender's thread that what it has sent is lost
+          const release = cores.hold(0, 2)
+          cores.sim.loseThread(1)
+          ends.release()
+          await cores.sim.sleep(50)
+          expect(chanOf(home).broken).toBeDefined()
+          release()
+          await fate
+          await collectAllBut(cores, home, sender)
+          expect(pins(cores, 0)).toBe(1)
+          arrive(0)
+          await collectAllBut(cores, home, sender)
+          expect(pins(cores, 0)).toBe(0)
+          expect(cores.core(0).channels.entries.size).toBe(known)
+          const lost = { to: expect.anything(), method: 'send', reason: 'lost', count: 1 }
+          expect(letters).toEqual(overflow === 'wait' ? [] : [lost, lost])
+        },
+        { rings: false },
+      ),
   )
 
   test('is let go with its thread: a greeting is answered', () =>

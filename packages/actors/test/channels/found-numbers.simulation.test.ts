@@ -37,7 +37,7 @@ describe('message numbers come round after 2^32', () => {
    */
   async function sendWhileItMoves(from: 1 | 2, seed: number, by: number): Promise<{ last: number; matters: boolean }> {
     let [last, matters] = [0, false]
-    await onCores(
+    await atHomes(
       async cores => {
         const home = cores.channel<number>(0, { capacity: 4 })
         const [there, channel] = [cores.give(home, 1), cores.give(home, from)]

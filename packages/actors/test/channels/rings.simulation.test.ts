@@ -4,7 +4,7 @@ import { type Channel, select, trySelect } from '@troupe/actors'
 import { describe, expect, test, vi } from 'vitest'
 import { collect, collectByHand, onCollected } from './collected.ts'
 import { chanOf, type Cores } from './cores.ts'
-import { block, everywhere, hasRing, LARGE, onRings, upTo } from './ring-cores.ts'
+import { block, everywhere, hasRing, LARGE, onRings, takenBytes, upTo } from './ring-cores.ts'
 
 collectByHand()
 
@@ -223,7 +223,6 @@ describe('trySend and tryReceive on a ring', () => {
         expect(n % 35 === 34 ? poller!.tryReceive() : await steady!.receive()).toEqual({ value: n })
         await cores.sim.sleep(0.1)
       }
-      expect(chanOf(sender!).home).toBeDefined()
     }))
 
   test.each([1, 40])('a channel outlives the worker that made it, once another thread has polled %i values', count =>
@@ -305,13 +304,15 @@ describe('a channel returns to a ring', () => {
     }),
   )
 
-  test('a channel gets a new ring after its home has moved, with its values', () =>
+  test('a channel gets a new ring after its home has moved with a large value', () =>
     onRings(async cores => {
       const ends = everywhere<unknown>(cores, 4)
-      await ends[1]!.send({ first: true })
+      await ends[1]!.send(LARGE)
+      await ends[1]!.send({ second: true })
       await cores.call(ends[2]!)
+      expect(ends[2]!.tryReceive()?.value).toBe(LARGE)
       await cores.sim.sleep(20)
-      expect(ends[0]!.tryReceive()).toEqual({ value: { first: true } })
+      expect(ends[0]!.tryReceive()).toEqual({ value: { second: true } })
       await passesWithoutHome(cores, ends)
     }))
 
@@ -361,12 +362,6 @@ describe('a channel returns to a ring', () => {
 })
 
 describe('the memory of rings', () => {
-  function takenBytes(cores: Cores): number {
-    const running = cores.world.threads.filter(({ gone }) => !gone)
-    for (const _ of upTo(2)) for (const { core } of running) core.channels.rings?.tidy()
-    return cores.core(0).channels.ensureRings().arena.takenBytes
-  }
-
   test('ring memory stays flat while channels come and go, with unread values', () =>
     onCollected(
       async cores => {

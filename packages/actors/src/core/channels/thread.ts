@@ -3,7 +3,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { Channels } from './channels.ts'
 import type { Claims } from './select/claims.ts'
 import type { DeadLetters } from '../actors/dead-letters.ts'
-import type { ChannelState, ForwardingRecord } from './moves/relocation.ts'
+import type { AdoptCall, ForwardingRecord } from './moves/relocation.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 import type { Chan } from './channel.ts'
@@ -40,8 +40,9 @@ export interface ChannelThread extends MessagingThread {
     ask(thread: number, operation: HandoverCall | 'usedChannels' | 'drainChannels', args: unknown): Promise<unknown>
     /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */
     ask(thread: number, operation: 'formerly', all: readonly ForwardingRecord[]): Promise<unknown>
-    /** Moves a channel to `thread` by sending it the channel's buffered values and waiters. */
-    send(thread: number, operation: 'adopt', state: ChannelState): void
+    /** Moves a channel to `thread` by sending it the channel's buffered values and waiters, or its ring. */
+    send(thread: number, operation: 'adopt', call: AdoptCall): void
+    ask(thread: number, operation: 'adopt', call: AdoptCall): Promise<unknown>
   }
 }
 

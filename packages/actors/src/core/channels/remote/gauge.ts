@@ -5,7 +5,7 @@
 //   2     the number of slots that were ever taken, and three flags. Any thread changes this word atomically
 //   3     the slots in use at the home, less the taken slots that it knows of. Only the home writes this word
 //   4, 5  the address of the ring's seats, and the thread that owns the ring. They are valid while IS_LENT is set
-//   6     who has used `tryReceive` on a ring of the channel: AT_HOME and ELSEWHERE
+//   6     1 once a thread other than the home has used `tryReceive` on a ring of the channel
 //
 // Invariants:
 // - Words 2 and 3, and the values of a listed ring, add up to the slots in use, including those whose values are on their
@@ -24,13 +24,11 @@ const TAKEN = 2
 const BASE = 3
 const RING = 4
 const RING_OWNER = 5
-const POLLING_RECEIVERS = 6
+const HAS_POLLING_PEER = 6
 const IS_CLOSED = 1
 const IS_POLLED = 2
 const IS_LENT = 4
 const COUNT_SHIFT = 3
-export const AT_HOME = 1
-export const ELSEWHERE = 2
 /** The first word of a gauge that a thread is about to fill in. */
 const RESERVED = -1
 
@@ -64,7 +62,7 @@ export class Gauge {
       Atomics.store(table, at + SERIAL, serialOf(key))
       Atomics.store(table, at + TAKEN, 0)
       Atomics.store(table, at + BASE, used)
-      Atomics.store(table, at + POLLING_RECEIVERS, 0)
+      Atomics.store(table, at + HAS_POLLING_PEER, 0)
       Atomics.store(table, at, tagOf(key))
       return new Gauge(table, at)
     }
@@ -86,12 +84,12 @@ export class Gauge {
   markPolled(): void {
     if (!this.isPolled) Atomics.or(this.#words, this.#at + TAKEN, IS_POLLED)
   }
-  /** Without a ring, `tryReceive` can miss a value. So a channel with polling receivers keeps its ring where it can. */
-  get pollingReceivers(): number {
-    return Atomics.load(this.#words, this.#at + POLLING_RECEIVERS)
+  /** Without a ring, `tryReceive` can miss a value. So a channel that a peer polls keeps its ring where it can. */
+  get hasPollingPeer(): boolean {
+    return Atomics.load(this.#words, this.#at + HAS_POLLING_PEER) !== 0
   }
-  addPollingReceiver(where: typeof AT_HOME | typeof ELSEWHERE): void {
-    Atomics.or(this.#words, this.#at + POLLING_RECEIVERS, where)
+  notePollingPeer(): void {
+    if (!this.hasPollingPeer) Atomics.store(this.#words, this.#at + HAS_POLLING_PEER, 1)
   }
   get isClosed(): boolean {
     return (Atomics.load(this.#words, this.#at + TAKEN) & IS_CLOSED) !== 0
@@ -144,6 +142,10 @@ export class Gauge {
   /** Unlists the ring, and takes a slot for each of its values in the same step. */
   takeBack(count: number): void {
     Atomics.add(this.#words, this.#at + TAKEN, (count << COUNT_SHIFT) - IS_LENT)
+  }
+  /** Unlists a ring whose home is lost. Several threads may do that. */
+  unlist(): void {
+    Atomics.and(this.#words, this.#at + TAKEN, ~IS_LENT)
   }
   get isLent(): boolean {
     return (Atomics.load(this.#words, this.#at + TAKEN) & IS_LENT) !== 0

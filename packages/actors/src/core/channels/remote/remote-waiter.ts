@@ -71,6 +71,9 @@ export class RemoteWaiters {
     this.#core = core
   }
 
+  get isEmpty(): boolean {
+    return this.#all.size === 0
+  }
   add(waiter: RemoteWaiter): void {
     this.#all.set(key(waiter.thread, waiter.ticket), waiter)
   }

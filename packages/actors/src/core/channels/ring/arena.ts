@@ -3,8 +3,8 @@
 // Invariants:
 // - A thread takes a slab with one compare-and-swap, and divides it in its own heap. Only that thread frees its blocks.
 //   So there is no lock, and a thread that is terminated leaves nothing half done.
-// - An empty slab goes back to the arena. So do the slabs of a thread that is vacated: it has exited, and all other threads
-//   have stopped using its memory (`Rings.threadEnded`).
+// - An empty slab goes back to the arena. So do the slabs of a thread that is vacated: it has exited, all other threads
+//   have stopped using its memory (`Rings.threadEnded`), and no ring is between two homes, where nobody could do that.
 // - A thread that follows an address without a seat in that ring announces the address first (a hazard pointer).
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 
@@ -14,10 +14,12 @@ const SLABS = 1024
 /** One cache line, so that threads that work on neighbouring blocks do not slow each other down. */
 const MIN_BLOCK_BYTES = 64
 
-// The arena starts with two tables of words: each slab's thread + 1, and each thread's hazard pointer.
+// The arena starts with three tables of words: each slab's thread + 1, each thread's hazard pointer, and the number of
+// rings that are on their way from each thread to a new home.
 const OWNERS = 0
 const HAZARDS = SLABS
-const TABLE_BYTES = 4 * (HAZARDS + FIRST_REMOTE_THREAD)
+const DEPARTURES = HAZARDS + FIRST_REMOTE_THREAD
+const TABLE_BYTES = 4 * (DEPARTURES + FIRST_REMOTE_THREAD)
 
 /** What the arena must know of the threads that share it. */
 export interface ArenaThreads {
@@ -111,7 +113,7 @@ export class Arena {
     return Atomics.compareExchange(this.words, OWNERS + index, owner, this.threads.thread + 1) === owner
   }
   #isFree(owner: number): boolean {
-    return owner === 0 || this.threads.isVacated(owner - 1)
+    return owner === 0 || this.isVacated(owner - 1)
   }
   #release(first: number, count: number): void {
     for (let index = first; index < first + count; index++) Atomics.store(this.words, OWNERS + index, 0)
@@ -122,9 +124,21 @@ export class Arena {
     Atomics.store(this.words, HAZARDS + this.threads.thread, address)
   }
   isProtected(address: number): boolean {
+    return this.#someThread(HAZARDS, hazard => hazard === address)
+  }
+  /** Counts a ring that leaves this thread for a new home, or with -1 one that has arrived there. */
+  addDepartures(change: number): void {
+    Atomics.add(this.words, DEPARTURES + this.threads.thread, change)
+  }
+  /** True if no home will read the memory of an ended thread again. */
+  isVacated(thread: number): boolean {
+    return this.threads.isVacated(thread) && !this.#someThread(DEPARTURES, count => count > 0)
+  }
+  /** Tests the words that the threads have in a table, as far as those threads may still run. */
+  #someThread(table: number, test: (word: number) => boolean): boolean {
     const { words, threads } = this
     for (let thread = threads.threadIdCount - 1; thread >= 0; thread--)
-      if (Atomics.load(words, HAZARDS + thread) === address && !threads.isVacated(thread)) return true
+      if (test(Atomics.load(words, table + thread)) && !threads.isVacated(thread)) return true
     return false
   }
 }

@@ -1,24 +1,24 @@
 // Moves a channel's buffer between its home and a ring in shared memory. The home does both, and a peer only leaves.
 //
 // A channel has a ring from the moment that its first end leaves its thread. Any thread seals the ring for what only the
-// home can do: serve another node, hold a large value, move, fail, or handle the end of a thread. The home then takes the
+// home can do: serve another node, hold a large value, fail, or handle the end of a thread. The home then takes the
 // values back, and opens a new ring as soon as it can. It does not if its own thread is the channel's only user.
+// A ring stays open while the home moves between its threads, and they keep their ports.
 //
 // Invariants:
 // - While a ring is open, the home has no values, waiters, credit or loans, and the gauge counts no slot.
 // - The waiters of a sealed ring queue at the home again. The home serves none until all have, or their threads are
 //   overdue, and then restores their order of arrival.
-import { REQUEUED, WAKE } from '../../frames/channel-frame.ts'
+import { WAKE } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { Alarm } from '../../timers.ts'
 import type { Chan } from '../channel.ts'
 import type { Home } from '../home.ts'
 import { encoded } from '../packed-value.ts'
-import { ELSEWHERE } from '../remote/gauge.ts'
 import { Carrier, retain } from '../value.ts'
 import type { Wait, WaitQueue } from '../waiter.ts'
 import { Port } from './port.ts'
-import type { RingHold, Rings } from './rings.ts'
+import type { Requeued, RingHold, RingLocation, Rings } from './rings.ts'
 import { OVERDUE_AFTER_MS, RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './seats.ts'
 
 /** A ring starts with at most this many cells, and one that is outgrown is followed by one with GROWTH times as many. */
@@ -31,9 +31,6 @@ const MIN_USEFUL_VALUES = 256
 const MAX_DELAY_MS = 1_000
 /** A home that has received this many of its own values in a row gives up its ring. The number doubles each time. */
 const FIRST_LOCAL_VALUES = 256
-
-/** The value of REQUEUED: the ticket of each wait that has queued at the home again, and its number of arrival. */
-export type Requeued = [ticket: number, arrival: number][]
 
 export class RingControl {
   /** True while the home waits for its credit, in order to open a ring. */
@@ -83,7 +80,6 @@ export class RingControl {
   }
   /** Call this when the home moves away, or has no peers any more. */
   stop(): void {
-    this.#home.chan.leaveRing()
     this.#home.ringControl = undefined
     this.#endWait()
     this.#closeIfPending()
@@ -113,10 +109,9 @@ export class RingControl {
     if (this.isOpening || !this.#canOpen() || !room!.isSettled) return chan.port !== undefined
     if ([...home.senders, ...home.receivers].some(waiter => waiter.needsHold)) return false
     const cells = Math.min(Math.max(capacity, MIN_CELLS), Math.max(FIRST_CELLS, GROWTH * buffer.count))
-    const hold = this.#rings.create(capacity, cells)
-    if (hold !== undefined && cells > FIRST_CELLS) hold.shrink = () => chan.leaveRing()
+    const hold = this.#rings.create(home.peers!.entry, cells)
     if (hold !== undefined && this.#fill(hold) && room!.lend(hold.seats.address)) return this.#use(hold)
-    hold?.ring.freeAll()
+    hold?.ring.abandon()
     if (hold !== undefined) this.#rings.retire(hold)
     this.#delayNext()
     return false
@@ -147,7 +142,7 @@ export class RingControl {
     const { chan, core, buffer, room, receivers, senders } = this.#home
     while (buffer.count > 0) buffer.shift()
     room!.publish()
-    this.#rings.sweepLater(hold)
+    this.#watch(hold)
     const port = (chan.port = new Port(chan, this.#rings, hold))
     const since = core.platform.now() - SENIOR_AFTER_MS
     for (const waiter of receivers.takeAll()) port.add(waiter, false, since)
@@ -155,15 +150,49 @@ export class RingControl {
     port.settleBoth()
     return true
   }
+  #watch(hold: RingHold): void {
+    const { chan } = this.#home
+    if (hold.ring.cells > FIRST_CELLS) hold.shrink = () => chan.leaveRing()
+    this.#rings.sweepLater(hold)
+  }
   #delayNext(): void {
     this.#delayMs = Math.min(MAX_DELAY_MS, 2 * this.#delayMs || 1)
+  }
+
+  // ── moving ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** False if the channel has a ring that `thread` has never used, or whose port serves waiters of other threads. */
+  canMoveTo(thread: number): boolean {
+    const { chan, peers } = this.#home
+    return chan.port === undefined || (peers!.waiters.isEmpty && chan.port.hold.seats.threads.includes(thread))
+  }
+  /** Makes `thread` the home of the ring, if there is one. This thread goes on using it as a peer. */
+  handOver(thread: number): RingLocation | undefined {
+    const { chan, peers } = this.#home
+    const hold = chan.port?.hold
+    if (hold === undefined) return undefined
+    peers!.entry.ringHold = hold
+    hold.shrink = undefined
+    hold.seats.home = thread
+    return [hold.seats.address, hold.owner]
+  }
+  /** Takes charge of the ring that has come with the home. It stays open only if this thread was still using it. */
+  takeOver(location: RingLocation): void {
+    const { chan, core, peers } = this.#home
+    const wasInUse = chan.port !== undefined
+    const { hold } = chan.port ?? this.#rings.rejoin(chan, peers!.entry, location)
+    peers!.entry.ringHold = undefined
+    this.#watch(hold)
+    // Nobody has taken the values back if a thread has ended during the move.
+    const hasLostThread = hold.seats.threads.some(thread => core.peers.hasLost(thread))
+    if (!wasInUse || hasLostThread || hold.ring.state === 'sealed') chan.leaveRing()
   }
 
   // ── taking back ─────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Gives up the ring if the home's thread only passes values to itself, which is faster in its own heap. */
   noteLocalUse(valuesInARow: number): void {
-    if (valuesInARow < this.#localValuesToSeal || (this.#home.room!.gauge!.pollingReceivers & ELSEWHERE) !== 0) return
+    if (valuesInARow < this.#localValuesToSeal || this.#home.room!.gauge!.hasPollingPeer) return
     this.#localValuesToSeal *= 2
     this.#isWanted = false
     this.#home.chan.leaveRing()
@@ -179,7 +208,7 @@ export class RingControl {
     home.room!.takeBack(buffer.count)
     for (const waiter of receivers) home.receivers.add(waiter)
     for (const waiter of senders) home.senders.add(waiter)
-    this.#dismissSeats(port.hold)
+    this.#dismissSeats(port.hold, receivers.length + senders.length > 0)
     if (ring.received + buffer.count < MIN_USEFUL_VALUES) this.#delayNext()
     else this.#delayMs = 0
     const { isClosed } = ring
@@ -189,7 +218,7 @@ export class RingControl {
     this.retry()
   }
   /** Notes how each thread has used the ring, wakes the others so that they leave it, and awaits those with waiters. */
-  #dismissSeats({ seats }: RingHold): void {
+  #dismissSeats({ seats }: RingHold, hasOwnWaiters: boolean): void {
     const home = this.#home
     const { core, chan, peers } = home
     const parked = new Set<number>()
@@ -199,14 +228,15 @@ export class RingControl {
       if (seat === seats.own) {
         home.received += Number(received)
         home.sent += Number(sent)
-        continue
+        // Otherwise this thread may have left the ring as a peer, so that its waiters are on their way like any others.
+        if (hasOwnWaiters) continue
       }
       for (const peer of peers!.all.filter(peer => peer.thread === thread)) {
         peer.received ||= received
         peer.sent ||= sent
       }
       if (core.peers.hasLost(thread)) continue
-      core.channels.sendToPeer(thread, chan.key!, WAKE, 0, 0, 0)
+      if (seat !== seats.own) core.channels.sendToPeer(thread, chan.key!, WAKE, 0, 0, 0)
       this.#awaitsSenders ||= seats.isParked(seat, SENDERS)
       if (seats.isParked(seat, RECEIVERS) || seats.isParked(seat, SENDERS)) parked.add(thread)
     }
@@ -273,8 +303,8 @@ function sortByArrival(queue: WaitQueue): void {
 /** Seals a channel's ring. The home takes its values back, and any other thread sends its waits to the home. */
 export function leaveRing(chan: Chan, port: Port): void {
   if (chan.home !== undefined) return chan.home.ringControl!.takeBack(port)
-  const { core, proxy, key } = chan
-  const { ring, seats, owner } = port.hold
+  const { core, proxy } = chan
+  const { ring, seats } = port.hold
   const { ringId } = seats
   ring.seal()
   proxy!.closed ||= ring.isClosed
@@ -283,6 +313,5 @@ export function leaveRing(chan: Chan, port: Port): void {
   const waits = [...receivers, ...senders] as Wait[]
   for (const wait of waits) chan.reenter(wait)
   const arrivals: Requeued = waits.flatMap(({ ticket, arrival }) => (arrival === undefined ? [] : [[ticket, arrival]]))
-  if (!core.peers.hasLost(owner))
-    core.channels.sendToPeer(owner, key!, REQUEUED, ringId, core.platform.thread, 0, arrivals)
+  core.channels.rings!.reportLeft(proxy!.entry, ringId, core.platform.thread, arrivals)
 }

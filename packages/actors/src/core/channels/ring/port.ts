@@ -14,7 +14,7 @@ import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
 import { DRAINED, NOTHING } from '../home.ts'
 import { receivesBeforeMove } from '../moves/placement.ts'
-import { AT_HOME, ELSEWHERE } from '../remote/gauge.ts'
+import type { Proxy } from '../remote/proxy.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
 import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
@@ -89,8 +89,6 @@ export class Port {
   #skippedPolls = 0
   #nextSkippedPolls = 1
   #isOwing = false
-  #hasPolled = false
-  #isRequestingHome = false
   /** When this port last woke a thread, and the thread's count of pauses at that time. */
   #wokeAt = -Infinity
   #wokeAtPause = -1
@@ -182,7 +180,7 @@ export class Port {
   get(isTry: boolean): HeldValue {
     const reserved = this.#reserved(this.#receivers, isTry)
     if (this.#chan.port !== this) return NOTHING
-    if (isTry) this.#notePoll()
+    if (isTry && this.#chan.proxy !== undefined) this.#notePoll(this.#chan.proxy)
     const scratch = this.#rings.incoming
     const outcome = this.ring.pop(scratch, reserved)
     if (outcome === 'sealed') this.#chan.leaveRing()
@@ -191,22 +189,13 @@ export class Port {
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)
     if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
-    if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0 && !this.#isRequestingHome) this.#checkPlacement()
+    if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0) this.#checkPlacement()
     return value
   }
-  /** The only receiver gets the home from a worker, which could be lost. It asks later, so that a loop of tries ends first. */
-  #notePoll(): void {
-    const { home, proxy } = this.#chan
-    const gauge = home === undefined ? proxy!.slots.findGauge() : home.room!.gauge
-    if (!this.#hasPolled) gauge?.addPollingReceiver(home === undefined ? ELSEWHERE : AT_HOME)
-    this.#hasPolled = true
-    if (proxy === undefined || proxy.entry.homeThread === 0 || this.#isRequestingHome) return
-    if (this.#seats.haveOthersTried(RECEIVERS)) return
-    this.#isRequestingHome = true
-    this.#core.later(0, () => {
-      this.#isRequestingHome = false
-      if (this.#isAttached()) proxy.requestHome()
-    })
+  /** A thread that polls gets the home, so that the loss of another worker spares the channel. The main thread is never lost. */
+  #notePoll(proxy: Proxy): void {
+    proxy.slots.findGauge()?.notePollingPeer()
+    if (proxy.entry.homeThread !== 0) proxy.requestHome()
   }
   /**
    * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several

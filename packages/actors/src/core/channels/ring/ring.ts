@@ -11,7 +11,7 @@
 // - A receiver copies the value at HEAD, and then advances HEAD. If that fails, it drops the copy, which may be torn.
 // - A cell is filled again, and a block is freed, only after HEAD has passed its value.
 // - CLOSED and SEALED are flags in the first free cell, so they compete with senders for it. No cell is filled after them.
-// - FROZEN in HEAD stops all receivers. The ring's owner then takes the remaining values, and sets IS_EMPTIED.
+// - FROZEN in HEAD stops all receivers. The channel's home then takes the remaining values, and sets IS_EMPTIED.
 //
 // Memory ordering, by JavaScript's memory model. All words of the header and the cells are accessed with Atomics, and each
 // always with the same size. So these accesses are sequentially consistent. Plain accesses are ordered by them:
@@ -165,6 +165,12 @@ export class Ring {
     this.#findTail()
     return (this.#tailFlags & CLOSED) !== 0
   }
+  get isEmptied(): boolean {
+    return Atomics.load(this.#words, this.#at + IS_EMPTIED) !== 0
+  }
+  get cells(): number {
+    return this.#size
+  }
   /** The number of values. It is at least the number that were there throughout the call. */
   get count(): number {
     const head = this.#head()
@@ -278,13 +284,13 @@ export class Ring {
     into.end = length
   }
   /** Seals the ring and stops all receivers. Returns true if no other call has done the latter. */
-  freeze(): boolean {
+  #freeze(): boolean {
     this.seal()
     return (Atomics.or(this.#words, this.#at + HEAD, FROZEN) & FROZEN) === 0
   }
-  /** Freezes the ring, and calls `take` after it has copied each remaining value. Only the ring's owner calls this. */
+  /** Freezes the ring, and calls `take` after it has copied each remaining value. Only the channel's home calls this. */
   empty(into: Encoded, take: () => void): void {
-    this.freeze()
+    this.#freeze()
     this.#findTail()
     for (let position = this.#head(), tail = this.#tail; position !== tail; position = (position + STEP) | 0) {
       this.#load(position)
@@ -293,13 +299,19 @@ export class Ring {
     }
     Atomics.store(this.#words, this.#at + IS_EMPTIED, 1)
   }
+  /** Ends a ring that no home will empty. Returns the number of values that are dropped, but only to the first caller. */
+  abandon(): number {
+    const dropped = this.#freeze() ? this.count : 0
+    Atomics.store(this.#words, this.#at + IS_EMPTIED, 1)
+    return dropped
+  }
 
   // ── this thread's blocks ────────────────────────────────────────────────────────────────────────────────────
 
   /** Frees the blocks whose values have been taken. Returns true if none is left. */
   freeTaken(): boolean {
-    if (Atomics.load(this.#words, this.#at + IS_EMPTIED) === 0) this.#freeUpTo((this.#knownHead = this.#head()))
-    else this.freeAll()
+    if (this.isEmptied) this.freeAll()
+    else this.#freeUpTo((this.#knownHead = this.#head()))
     return this.#sent.count === 0
   }
   /** Call this only if no thread will take another value. */

@@ -1,13 +1,15 @@
 // What one thread keeps for all rings: it creates and finds them, frees their memory, and sends the wake-ups that it owes.
 //
 // Invariants:
-// - A ring belongs to the home that has created it. That thread frees it once it is emptied and no other holds a seat.
+// - A ring's memory belongs to its owner, the home that has created it, also after the home has moved on. The owner frees it
+//   once it is emptied and no other thread holds a seat.
 // - A thread holds its seat while it has a port, or values in the ring. Only the sender can free the block of a value.
 // - When a thread ends, all rings are sealed, and nothing that stays in use points into that thread's memory.
-import { REQUEUED } from '../../frames/channel-frame.ts'
+import { type ChannelKey, REQUEUED } from '../../frames/channel-frame.ts'
+import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import type { Chan } from '../channel.ts'
 import type { ChannelEntry } from '../remote/entries.ts'
-import type { Gauge } from '../remote/gauge.ts'
+import { Gauge } from '../remote/gauge.ts'
 import type { ChannelThread } from '../thread.ts'
 import { Arena } from './arena.ts'
 import { Scratch } from './encoding.ts'
@@ -20,20 +22,29 @@ const MIN_HOLDS_PER_SWEEP = 64
 /** Growing again copies the values, so a ring keeps its size between bursts that are closer than this. */
 const SHRINK_AFTER_MS = 10_000
 
+/** The value of REQUEUED: the ticket of each wait that has queued at the home again, and its number of arrival. */
+export type Requeued = [ticket: number, arrival: number][]
+/** What another thread needs in order to find a ring: the address of its seats, and the thread that owns its memory. */
+export type RingLocation = readonly [address: number, owner: number]
+
 /** A ring in which this thread holds a seat. It does not refer to the channel, which may be garbage collected first. */
 export class RingHold {
+  readonly key: ChannelKey
   readonly ring: Ring
   readonly seats: Seats
   readonly owner: number
+  /** True for the one hold that frees the ring. Its thread may join the ring again after the home has moved. */
+  hasCreated = false
   /** True once the thread has stopped using the ring. */
   isRetired = false
   /** True while the thread may have something to free. */
   needsSweep = false
-  /** Seals a ring that has grown, so that a small one follows it. Only the owner's hold of such a ring has this. */
+  /** Seals a ring that has grown, so that a small one follows it. Only the home's hold of such a ring has this. */
   shrink: (() => void) | undefined = undefined
   /** The number of values that had been received when `tidy` last saw it change, and the time of that. */
   lastUse: { readonly received: number; readonly at: number } | undefined = undefined
-  constructor(ring: Ring, seats: Seats, owner: number) {
+  constructor(key: ChannelKey, ring: Ring, seats: Seats, owner: number) {
+    this.key = key
     this.ring = ring
     this.seats = seats
     this.owner = owner
@@ -71,12 +82,12 @@ export class Rings {
   // ── finding rings ───────────────────────────────────────────────────────────────────────────────────────────
 
   /** Creates a ring that no other thread knows yet. Returns undefined if the arena is full. */
-  create(capacity: number, cells: number): RingHold | undefined {
+  create({ key, capacity }: ChannelEntry, cells: number): RingHold | undefined {
     const { thread, threads } = this.#core.platform
     const ring = Ring.create(this.arena, capacity, cells)
     const id = (this.#lastRingId = (this.#lastRingId % 0x7fff_ffff) + 1)
     const seats = ring && Seats.create(this.arena, threads, ring.address, id)
-    if (seats?.tryTake() === true) return new RingHold(ring!, seats, thread)
+    if (seats?.tryTake() === true) return Object.assign(new RingHold(key, ring!, seats, thread), { hasCreated: true })
     ring?.destroy()
     return undefined
   }
@@ -90,28 +101,45 @@ export class Rings {
     })
     return (chan.port = entry.ringHold && new Port(chan, this, entry.ringHold))
   }
+  /** Gives a home that has just arrived a port to its ring, in which this thread has had a seat before. */
+  rejoin(chan: Chan, entry: ChannelEntry, location: RingLocation): Port {
+    const hold = this.#holdAt(entry, location)
+    this.retireHoldOf(entry)
+    hold.seats.tryTake()
+    return (chan.port = new Port(chan, this, hold))
+  }
+  #holdAt({ key, capacity }: ChannelEntry, [address, owner]: RingLocation): RingHold {
+    const seats = new Seats(this.arena, address)
+    return new RingHold(key, new Ring(this.arena, seats.ringAddress, capacity), seats, owner)
+  }
   /** Seals the ring that a gauge lists, so that the gauge counts all slots. Returns the number of its values. */
   sealListed(entry: ChannelEntry, gauge: Gauge): number {
     return this.#withListed(entry, gauge, hold => (this.#seal(entry, hold) ? Infinity : hold.ring.count)) ?? 0
   }
   /** Returns true if the ring is closed, too. */
-  #seal({ key, proxy }: ChannelEntry, { ring, seats, owner }: RingHold): boolean {
-    const { channels, platform } = this.#core
-    if (ring.seal()) channels.sendToPeer(owner, key, REQUEUED, seats.ringId, platform.thread, 0, [])
-    return ring.isClosed && (proxy!.closed = true)
+  #seal(entry: ChannelEntry, { ring, seats }: RingHold): boolean {
+    if (ring.seal()) this.reportLeft(entry, seats.ringId, this.#core.platform.thread, [])
+    return ring.isClosed && (entry.proxy!.closed = true)
   }
-  #withListed<T>({ key, capacity }: ChannelEntry, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
+  /** Tells the home that `thread` has left a sealed ring. The notice takes the route of that thread's other frames. */
+  reportLeft({ key, homeThread }: ChannelEntry, ringId: number, thread: number, requeued: Requeued): void {
+    const { channels, peers, platform } = this.#core
+    const isInProcess = homeThread >= 0 && homeThread < FIRST_REMOTE_THREAD && homeThread !== platform.thread
+    if (isInProcess && !peers.hasLost(homeThread))
+      channels.sendToPeer(homeThread, key, REQUEUED, ringId, thread, 0, requeued)
+  }
+  #withListed<T>(entry: ChannelEntry, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
     const { arena } = this
+    const { key } = entry
     const address = gauge.ringOf(key)
     if (address === 0) return undefined
     arena.protect(address)
     try {
       const owner = gauge.ringOwner
       if (gauge.ringOf(key) !== address || gauge.ringOwner !== owner) return undefined
-      // The gauge of a lost home goes on listing its ring.
+      // The gauge may go on listing the ring of a lost thread.
       if (this.#core.peers.hasLost(owner) || arena.threads.isVacated(owner)) return undefined
-      const seats = new Seats(arena, address)
-      return use(new RingHold(new Ring(arena, seats.ringAddress, capacity), seats, owner))
+      return use(this.#holdAt(entry, [address, owner]))
     } finally {
       arena.protect(0)
     }
@@ -123,6 +151,12 @@ export class Rings {
   sweepLater(hold: RingHold): void {
     hold.needsSweep = true
     if (this.#toSweep.add(hold).size >= this.#sweepAt) this.#sweep()
+  }
+  /** Keeps the memory of ended threads until a ring's new home has `arrived`, since the ring may point into it. */
+  countDeparture(arrived: Promise<unknown>): void {
+    const onEnd = (): void => this.arena.addDepartures(-1)
+    this.arena.addDepartures(1)
+    arrived.then(onEnd, onEnd)
   }
   /** Gives up a ring. The caller must not touch it afterwards. */
   retire(hold: RingHold): void {
@@ -149,11 +183,14 @@ export class Rings {
   /** Frees what it can. Returns true if nothing is left to do. */
   #tryFinish(hold: RingHold): boolean {
     const { ring, seats } = hold
+    // The memory of an ended owner may be reused at any time, so nothing is written to it. By then the ring is emptied.
+    const hasOwner = !this.#core.peers.hasLost(hold.owner)
+    if (!hasOwner && this.arena.isVacated(hold.owner)) ring.freeAll()
     if (!ring.freeTaken() || hold.shrink !== undefined) return false
-    if (!hold.isRetired) hold.needsSweep = false
-    else if (hold.owner !== this.#core.platform.thread) seats.release()
+    if (!hold.isRetired || !hasOwner) hold.needsSweep = false
+    else if (!hold.hasCreated) seats.release()
     // A thread takes its seat before it ends its protection, so this order overlooks neither.
-    else if (this.arena.isProtected(seats.address) || seats.isHeldByOthers) return false
+    else if (!ring.isEmptied || this.arena.isProtected(seats.address) || seats.isHeldByOthers) return false
     else {
       ring.destroy()
       this.arena.free(seats.address)
@@ -163,22 +200,23 @@ export class Rings {
 
   /** Handles the end of a thread of this process. The platform calls this before that thread can count as vacated. */
   threadEnded(thread: number): void {
-    const { channels, phase } = this.#core
+    const { channels, phase, peers } = this.#core
     for (const entry of channels.entries) {
       const { known: chan, ringHold } = entry
-      if (ringHold?.owner === thread && ringHold.ring.freeze() && !phase.isStoppingAll)
-        for (let left = ringHold.ring.count; left > 0; left--) chan?.dropped('lost')
+      const dropped = ringHold?.seats.home === thread ? this.#abandon(ringHold) : 0
+      if (!phase.isStoppingAll) for (let left = dropped; left > 0; left--) chan?.dropped('lost')
       chan?.leaveRing()
       chan?.home?.ringControl?.stopAwaiting(thread)
       this.retireHoldOf(entry)
     }
-    for (const hold of this.#toSweep) {
-      if (hold.owner !== thread) continue
-      // Nobody will empty this ring. Threads that have yet to learn of the end must not receive from freed blocks.
-      hold.ring.freeze()
-      hold.ring.freeAll()
-      this.#toSweep.delete(hold)
-    }
+    for (const hold of this.#toSweep) if (!peers.hasLost(hold.owner) && hold.seats.home === thread) this.#abandon(hold)
+  }
+  /** Ends a ring whose home is lost, and returns the number of values that the caller must report. */
+  #abandon({ key, ring, seats }: RingHold): number {
+    const gauge = Gauge.find(this.#core.platform.gauges, key)
+    // The ring's owner may live on, and will reuse the memory.
+    if (gauge?.ringOf(key) === seats.address) gauge.unlist()
+    return ring.abandon()
   }
   /** Gives up the ring that this thread has joined, if any. Its channel may have been garbage collected. */
   retireHoldOf(entry: ChannelEntry): void {

@@ -23,6 +23,8 @@ const PARKED_THREADS = 2
 const RING = 4
 const RING_ID = 5
 const MAX_SEATS = 6
+/** The thread that will empty the ring: the channel's home, or the thread to which the home is moving. */
+const HOME = 7
 const HEADER_WORDS = 16
 
 // The words of a seat.
@@ -85,6 +87,7 @@ export class Seats {
     Atomics.store(arena.words, at + RING, ringAddress)
     Atomics.store(arena.words, at + RING_ID, ringId)
     Atomics.store(arena.words, at + MAX_SEATS, maxSeats)
+    Atomics.store(arena.words, at + HOME, arena.threads.thread)
     return new Seats(arena, address)
   }
   get ringAddress(): number {
@@ -93,6 +96,12 @@ export class Seats {
   /** Distinguishes the ring from the earlier ones of its owner. */
   get ringId(): number {
     return Atomics.load(this.#words, this.#at + RING_ID)
+  }
+  get home(): number {
+    return Atomics.load(this.#words, this.#at + HOME)
+  }
+  set home(thread: number) {
+    Atomics.store(this.#words, this.#at + HOME, thread)
   }
 
   // ── who has a seat ──────────────────────────────────────────────────────────────────────────────────────────
@@ -106,6 +115,9 @@ export class Seats {
     for (let seat = this.#at + HEADER_WORDS, end = this.#end(); seat < end; seat += SEAT_WORDS)
       if (this.threadIn(seat) >= 0) seats.push(seat)
     return seats
+  }
+  get threads(): number[] {
+    return this.all.map(seat => this.threadIn(seat))
   }
   threadIn(seat: number): number {
     return Atomics.load(this.#words, seat + THREAD) - 1
@@ -128,9 +140,9 @@ export class Seats {
   release(): void {
     Atomics.sub(this.#words, this.own + HOLDS, 1)
   }
-  /** True if another thread that may still run holds its seat. */
+  /** True if another handle holds a seat, on a thread that may still run. */
   get isHeldByOthers(): boolean {
-    const holds = (seat: number): boolean => seat !== this.own && Atomics.load(this.#words, seat + HOLDS) > 0
+    const holds = (seat: number): boolean => Atomics.load(this.#words, seat + HOLDS) > Number(seat === this.own)
     return this.all.some(seat => holds(seat) && !this.#arena.threads.isVacated(this.threadIn(seat)))
   }
   noteTry(side: Side): void {

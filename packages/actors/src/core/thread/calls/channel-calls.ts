@@ -3,11 +3,11 @@ import { drainHomes, usedChannels } from '../../channels/moves/drain.ts'
 import { handOver, type HandoverStep, type TakeCall, takeHome } from '../../channels/moves/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../../channels/moves/lookup.ts'
 import { holdingsOf } from '../../channels/moves/sides.ts'
-import type { ChannelState, ForwardingRecord } from '../../channels/moves/relocation.ts'
+import type { AdoptCall, ForwardingRecord } from '../../channels/moves/relocation.ts'
 import { byAll, byNode, channelSchemas } from '../call-schemas.ts'
 
 export const channelCalls = {
-  adopt: byNode((core, state: ChannelState, from) => core.channels.adopt(state, from)),
+  adopt: byNode((core, [state, ring]: AdoptCall, from) => core.channels.adopt(state, from, ring)),
   /**
    * Sent by the thread that this one replaces: for each Go-style channel whose buffer has moved away from it, the
    * thread that now holds the buffer.

@@ -1,0 +1,170 @@
+// A ring whose home moves between threads: it stays open, also when threads are blocked, and its values outlive every
+// thread but the home. SEEDS sets the number of runs of the search.
+import type { Channel } from '@troupe/actors'
+import { describe, expect, test } from 'vitest'
+import { Random } from '../../src/testing/simulation/random.ts'
+import { collect, collectByHand, onCollected } from './collected.ts'
+import { chanOf, type Cores } from './cores.ts'
+import { block, everywhere, LARGE, onRings, takenBytes, upTo } from './ring-cores.ts'
+
+collectByHand()
+
+const SEEDS = Number(process.env['SEEDS'] ?? 50)
+const FIRST_SEED = Number(process.env['FIRST_SEED'] ?? 1)
+
+const homeOf = (ends: Channel<any>[]): number => ends.findIndex(end => chanOf(end).home !== undefined)
+/** Sends the home on its way from thread `from` to thread `to`. It arrives when the returned function is called. */
+async function beginMove(cores: Cores, ends: Channel<any>[], from: number, to: number): Promise<() => void> {
+  await cores.sim.sleep(10)
+  const release = cores.hold(from, to)
+  const chan = chanOf(ends[to]!)
+  await cores.until(() => {
+    ;(chan.remote ?? chan.proxy)!.requestHome()
+    return homeOf(ends) < 0
+  })
+  return release
+}
+/** Makes a thread write to whatever shared memory is free. */
+function overwriteFreeMemory(cores: Cores, thread: number): void {
+  const { arena } = cores.core(thread).channels.ensureRings()
+  const blocks = upTo(500).map(() => arena.allocate(1024))
+  expect(blocks).not.toContain(0)
+  for (const block of blocks) arena.bytes.fill(0xa5, block, block + 1024)
+  for (const block of blocks) arena.free(block)
+}
+
+describe('a ring stays open while its home moves', () => {
+  test('tries on all threads are exact while the home is on its way', () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 4)
+      await beginMove(cores, ends, 0, 1)
+      expect([0, 1, 2, 0, 1].map((thread, n) => ends[thread]!.trySend(n))).toEqual([true, true, true, true, false])
+      expect([2, 1, 0, 2, 1].map(thread => ends[thread]!.tryReceive()?.value)).toEqual([0, 1, 2, 3, undefined])
+    }))
+
+  test.each([undefined, 0, 1, 2])('receivers keep their order if thread %s seals the ring during the move', sealer =>
+    onRings(async cores => {
+      const ends = everywhere<[number, string?]>(cores, 8)
+      const threads = [1, 2, 0, 1, 0, 2]
+      const waits: Promise<[number, string?] | undefined>[] = []
+      for (const thread of threads) {
+        waits.push(cores.receive(ends[thread]!, 'receive'))
+        await cores.sim.sleep(3)
+      }
+      const release = await beginMove(cores, ends, 0, 1)
+      const sender = ends[sealer ?? 0]!
+      const sends = upTo(6).map(n => sender.send(n === 0 && sealer !== undefined ? [n, LARGE] : [n]))
+      await cores.sim.sleep(10)
+      release()
+      await Promise.all(sends)
+      expect((await Promise.all(waits)).map(value => value![0])).toEqual(upTo(6))
+    }),
+  )
+
+  test('a channel outlives the worker that made it, if several threads poll it', () =>
+    onRings(async cores => {
+      cores.sim.on('threadLost', () => {})
+      const ends = everywhere<number>(cores, 64, 1)
+      for (const n of upTo(60)) await ends[n % 3]!.send(n)
+      for (const n of upTo(40)) {
+        expect(ends[2 * (n % 2)]!.tryReceive()).toEqual({ value: n })
+        await cores.sim.sleep(1)
+      }
+      cores.sim.loseThread(1)
+      await cores.sim.sleep(50)
+      overwriteFreeMemory(cores, 2)
+      expect(upTo(20).map(n => ends[2 * (n % 2)]!.tryReceive()?.value)).toEqual(upTo(60).slice(40))
+    }))
+
+  test('the values of a sender that is lost during the move arrive', () =>
+    onRings(async cores => {
+      cores.sim.on('threadLost', () => {})
+      const ends = everywhere<string>(cores, 8)
+      for (const n of upTo(8)) await ends[2]!.send(`value ${n}`)
+      const release = await beginMove(cores, ends, 0, 1)
+      cores.sim.loseThread(2)
+      await cores.sim.sleep(50)
+      overwriteFreeMemory(cores, 0)
+      release()
+      for (const n of upTo(8)) expect(await ends[1]!.receive()).toEqual({ value: `value ${n}` })
+    }))
+})
+
+describe('the memory of a ring whose home has moved', () => {
+  test('ring memory stays flat while channels move, and are collected on their creator first', () =>
+    onCollected(
+      async cores => {
+        const sizes: number[] = []
+        for (const n of upTo(200)) {
+          const ends = everywhere<string>(cores, 128)
+          for (const _ of upTo(4)) await ends[0]!.send('x'.repeat(500))
+          await cores.call(ends[1]!)
+          collect(ends[0]!)
+          await cores.sim.sleep(10)
+          overwriteFreeMemory(cores, 0)
+          expect(ends[2]!.tryReceive()?.value).toHaveLength(500)
+          await cores.sim.sleep(10)
+          for (const end of ends.slice(1)) collect(end)
+          await cores.sim.sleep(10)
+          if (n === 20 || n === 199) sizes.push(takenBytes(cores))
+        }
+        expect(sizes[1]).toBe(sizes[0])
+      },
+      { rings: true },
+    ))
+
+  test('the creator frees the rings whose home is lost, and their values are dead letters', () =>
+    onRings(async cores => {
+      cores.sim.on('threadLost', () => {})
+      let lost = 0
+      cores.sim.on('deadLetter', ({ count }) => void (lost += count))
+      const channels = upTo(50).map(() => everywhere<string>(cores, 1_000))
+      for (const ends of channels) await ends[0]!.send('x'.repeat(2_000)).then(() => cores.call(ends[1]!))
+      const full = takenBytes(cores)
+      cores.sim.loseThread(1)
+      await cores.sim.sleep(2_000)
+      expect([lost, takenBytes(cores) < full / 10]).toEqual([50, true])
+      overwriteFreeMemory(cores, 0)
+      for (const ends of channels) expect(() => ends[2]!.tryReceive()).toThrow(/lost/)
+    }))
+})
+
+test.each(upTo(SEEDS).map(n => FIRST_SEED + n))(
+  'tries on a moving channel answer like a plain queue, and a crash loses all or nothing: seed %i',
+  seed =>
+    onRings(
+      async cores => {
+        cores.sim.on('threadLost', () => {})
+        const random = new Random(seed)
+        const capacity = [1, 3, 16][random.below(3)]!
+        const ends = everywhere<string>(cores, capacity, random.below(3))
+        const queue: string[] = []
+        let release: (() => void) | undefined
+        for (const step of upTo(100 + random.below(300))) {
+          const end = ends[random.below(3)]!
+          const action = random.below(12)
+          if (action < 4) {
+            const isSent = end.trySend(`value ${step}`)
+            expect(isSent).toBe(queue.length < capacity)
+            if (isSent) queue.push(`value ${step}`)
+          } else if (action < 7) expect(end.tryReceive()?.value).toBe(queue.shift())
+          else if (action < 9) chanOf(end).proxy?.requestHome()
+          else if (action === 9) release = release === undefined ? block(cores, random.below(3)) : void release()
+          else await cores.sim.sleep(random.below(20))
+        }
+        const lost = 1 + random.below(2)
+        release?.()
+        release = cores.hold(0, 3 - lost)
+        cores.sim.loseThread(lost)
+        await cores.sim.sleep(random.below(20))
+        overwriteFreeMemory(cores, 0)
+        release()
+        await cores.sim.sleep(200)
+        overwriteFreeMemory(cores, 3 - lost)
+        const outcomes = await Promise.all(queue.map(() => cores.fate(ends[0]!.receive())))
+        const isLost = chanOf(ends[0]!).broken !== undefined && homeOf(ends) !== 0
+        expect(outcomes).toMatchObject(queue.map(value => (isLost ? { code: 'thread-lost' } : { value })))
+      },
+      { seed, latency: 1 + (seed % 3) },
+    ),
+)
