@@ -28,6 +28,7 @@ const TRAITS = [
   'retriesStart',
   'savedKeys',
   'idleKeys',
+  'leavesAfter',
   'inspection',
 ]
 

@@ -137,6 +137,8 @@ declareTraits(shardRegion, {
   label: 'shard region',
   internal: true,
   inspection: regionInspection,
+  // if it went ahead, the only copies of the table could end with another node, and a second set of shards would start
+  leavesAfter: 'shard',
   expendable: ['write', 'make', 'invite', 'opened', 'seek'],
 })
 

@@ -40,6 +40,8 @@ export interface Traits {
   readonly savedKeys?: (state: never) => Iterable<readonly [key: string, value: unknown]> | undefined
   /** Gives the keys that have no actor, and whose states end with this one. A leave counts them. @default none */
   readonly idleKeys?: (state: never) => Iterable<string>
+  /** The name of a behavior or wrapper whose actors must all have left a drained node before its own do. @default none */
+  readonly leavesAfter?: string
 }
 /** `hostedAs` sets `isHost`, and `keepsSessions` sets `sessionMethod`. A proxy answers its `readyMethod` for `ready`. */
 export type AllTraits = Traits & { isHost?: boolean; sessionMethod?: string; readyMethod?: string; inspection?: object }

@@ -4,9 +4,11 @@
 // - An actor moves only to a node that is up and has its behavior, preferably in the same version. If all such nodes
 //   refuse it, it is offered again without its handlers, as after a rollback. It stays only if they refuse that too.
 // - An actor that cannot move stays alive here, and is reported with the reason.
+// - An actor with the trait `leavesAfter` stays until a round has ended without the actors that it names.
 // - Actors that are pinned to this node stay, and are not reported.
 // - Actors that start during the drain move too. The drain ends when only immovable actors remain, or at the deadline.
 import type { Cell } from '../turns/cell.ts'
+import { layersIn, traitsOf } from '../behaviors/traits.ts'
 import { MoveFailed, messageOf } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import { emptyThread, type Round } from '../supervision/emptying.ts'
@@ -27,8 +29,11 @@ const NODE_DISCOVERY_MS = 100
 /** How long past its deadline a drain still waits for committed moves to be confirmed. */
 const COMMIT_GRACE_MS = 1_000
 
-/** The result of draining one thread. `busy`: the thread had a movable actor, or a move was in progress. */
-export type ThreadDrainResult = [moved: number, busy: boolean, cut: Cut[]]
+/**
+ * The result of draining one thread. `busy`: the thread had a movable actor, or a move was in progress. `remaining`: the
+ * behaviors of the actors that have not moved, by their outermost layers.
+ */
+export type ThreadDrainResult = [moved: number, busy: boolean, cut: Cut[], remaining: string[]]
 
 export class Drain {
   readonly #core: ClusterThread
@@ -84,7 +89,9 @@ export class Drain {
     for (const [cell, why] of this.#staying) refusalOf.set(cell, why)
     const moved = core.handoffs.departures.movedOffNode
     core.handoffs.departures.movedOffNode = 0
-    return [moved, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
+    const actors = [...core.directory].filter(cell => roleOf(cell) === 'actor').concat(core.handoffs.departures.leaving)
+    const remaining = new Set(actors.map(({ address }) => layersIn(address.protocol)[0]!.name))
+    return [moved, this.#sawMove || this.#seen.size > this.#staying.size, cuts, [...remaining]]
   }
   async #advance(round: Round): Promise<boolean> {
     const core = this.#core
@@ -160,6 +167,11 @@ export class Drain {
       return undefined
     }
     const { behavior, protocol } = cell.loaded!
+    const leavesAfter = traitsOf(protocol)?.leavesAfter
+    if (leavesAfter !== undefined && this.#order.remaining?.includes(leavesAfter) !== false) {
+      this.#staying.set(cell, `it moves only after each ${leavesAfter}`)
+      return undefined
+    }
     const refusals = this.#refusals.get(cell)
     const capable = up.filter(node => !refusals?.has(node.id) && hasCodeOf(node, cell))
     if (capable.length === 0 && refusals !== undefined && !this.#lastResorts.has(cell)) {

@@ -77,7 +77,8 @@ export async function drainNode(
     return left === undefined ? [{ actor: core.threadIds.describe(thread) as ActorId, why }] : decodeList(left)
   }
   // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
-  for (let moved = 0, round = 1; ; round++) {
+  for (let moved = 0; ;) {
+    const { remaining: before } = order
     const others = threads()
     const asked = others.map(thread => ask<ThreadDrainResult>(thread, 'drain'))
     const all = await Promise.all([new Drain(core, order).run(), ...asked])
@@ -85,9 +86,12 @@ export async function drainNode(
     for (const [count] of results) moved += count
     for (const [, , cuts] of results) for (const one of cuts) cut.push(one)
     const silent = others.filter((_, at) => all[at + 1] === undefined)
+    const remaining = silent.length > 0 ? undefined : [...new Set(results.flatMap(([, , , names]) => names))]
+    order = { ...order, remaining }
     // A lost thread's actors come back on its replacement, where the next round finds them.
     if (silent.length > 0) await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
-    const isEmpty = round > 1 && silent.length === 0 && !results.some(([, busy]) => busy)
+    const isUnchanged = before?.every(name => remaining?.includes(name)) === true
+    const isEmpty = isUnchanged && silent.length === 0 && !results.some(([, busy]) => busy)
     if (!isEmpty && core.platform.now() <= order.until) continue
     if (order.stage === 'leave') return { moved, left: [], cut } // the last drain makes the list
     const lists = others.map(thread => leftOn(thread, silent.includes(thread)))

@@ -25,6 +25,8 @@ export interface DrainOrder {
   readonly lastCall: number
   /** A leave drains twice. From the `last` drain on, no actor may start on the node. */
   readonly stage: 'drain' | 'leave' | 'last'
+  /** The behaviors that had actors on the node after the previous round. Undefined if that is not known. */
+  readonly remaining?: readonly string[] | undefined
 }
 
 export class RemainingWork {
