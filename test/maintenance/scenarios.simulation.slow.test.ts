@@ -198,6 +198,49 @@ test('a node that returns after its decommission deletes its old replicas', () =
     ])
   }))
 
+test('a node that deletes its last replica is no longer awaited, without a decommission', () =>
+  withKeys(async s => {
+    await s.start('d')
+    const group = await s.open('a')
+    for (const key of KEYS) await replicas(group.at(key)).replace('c', 'd')
+    await s.sleep(4_000)
+    await s.kill('c')
+    expect(s.on('a').health().replicas).toMatchObject({ missingNodes: [], underReplicated: 0 })
+  }))
+
+test.for(['restored', 'damaged'])(
+  'a key does not start empty after a %s node that lacks it has deleted its last replica',
+  disk =>
+    withKeys(async s => {
+      const restoreB = copyDisk('b')
+      await s.kill('a')
+      await s.add('b', ['late'])
+      await s.sleep(6_000)
+      if (disk === 'restored') {
+        await s.kill('b')
+        restoreB()
+        await s.start('b')
+      } else {
+        // a registry does the same when it finds a replica's voting record damaged
+        const registry = await nodeReplicasOf(s.on('b'))
+        for (const { member, group } of await registry.ask.seats('tally/late')) await registry.ask.forget(member, group)
+      }
+      await s.start('adef')
+      await s.sleep(8_000)
+      await s.kill('a')
+      // `late` has no majority, so the decommissions move only the other keys, and never end
+      for (const node of 'ab') {
+        const controller = new AbortController()
+        void s.sleep(6_000).then(() => controller.abort())
+        await expect(s.on('d').decommission(node, { signal: controller.signal })).rejects.toThrow('aborted')
+      }
+      expect(await s.stored('b')).toEqual([0])
+      await s.kill('bc')
+      await expect(s.on('d').decommission('a')).rejects.toThrow('may be on nodes that are not up (a, b, c)')
+      await expect(s.add('d', ['late'])).rejects.toThrow('may be on nodes that are not up (a, b, c)')
+    }),
+)
+
 test('a late start of a removed replica leaves nothing on its disk', () =>
   withKeys(async s => {
     const [spec] = await (await nodeReplicasOf(s.on('c'))).ask.seats(undefined)

@@ -36,7 +36,7 @@ import type { ReplicaBehavior } from './replica-actor.ts'
 import type { PackedEffect } from './storage/packed-votes.ts'
 import { recoverReplicas, recoveryText } from './storage/recovery.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { answerQuery, askStore, type StoreQuery } from './storage/store-queries.ts'
+import { answerQuery, type StoreQuery } from './storage/store-queries.ts'
 import { forgetReplica, recordsOf, resealedLog, specName, specRecord, storedSpecs } from './storage/stored-values.ts'
 import type { Pauses } from './effects/tell-pause.ts'
 import { type WakeNote, writeWakeNote } from './storage/wake-notes.ts'
@@ -205,9 +205,10 @@ export const nodeReplicas = behavior(import.meta, {
     /** Deletes a member's spec, log and scheduled start time (wake note) from the store. */
     forget(ctx, member: string, group?: string): void {
       forget(ctx, member, group)
-      const { store, seats, dataNodes } = ctx.state
-      // a node that has lost its disk is still a voter of other groups
-      if (store !== undefined && seats.size === 0 && !dataNodes?.lostUpTo) void announceEmpty(ctx)
+      const { state } = ctx
+      if (state.store === undefined || state.seats.size > 0) return
+      state.flags = { ...state.flags, isEmptied: true }
+      requestCensus(ctx).catch(() => {}) // the monitor's next round finds the flag
     },
     async broken(ctx): Promise<void> {
       ctx.log.error('the store of replicas has failed, and is opened again')
@@ -262,6 +263,11 @@ async function startMonitor(ctx: ReplicasContext): Promise<void> {
   const options = { name: localNode(ctx), on: thread(environmentOf(ctx).thread), pinned: true }
   // found by name, as its module imports this one
   await spawnRoot(ctx, await behaviorNamed(ctx, SLEEPING_KEYS_NAME), undefined, options)
+}
+async function requestCensus(ctx: ReplicasContext): Promise<void> {
+  const name = localNode(ctx)
+  const monitor = await ctx.lookup(await behaviorNamed(ctx, SLEEPING_KEYS_NAME), name)
+  ;(monitor as Ref<{ repair(): void }> | undefined)?.tell.repair()
 }
 async function finishRecovery(ctx: ReplicasContext, store: Store, dataDir: string): Promise<void> {
   const pending = pendingRecovery(dataDir, 'replicas')
@@ -341,18 +347,6 @@ function reportDataLoss(ctx: ReplicasContext, { group, member, founders }: Repli
 function forget({ state: { store, seats } }: ReplicasContext, member: string, group?: string): void {
   if (store !== undefined) forgetReplica(store, member)
   remove(seats, member, group)
-}
-/**
- * Removes this node, which has deleted its last replica, from every node's list of nodes with data, so that creating a
- * group no longer waits for it. A missed removal is harmless.
- */
-async function announceEmpty(ctx: ReplicasContext): Promise<void> {
-  const remove = localNode(ctx)
-  const tell = async (name: string): Promise<unknown> => {
-    const onNode = await findNodeReplicas(ctx, name)
-    return onNode && (await askStore(onNode, { for: 'data nodes', remove }))
-  }
-  await Promise.allSettled(sites(ctx).map(({ name }) => tell(name)))
 }
 function storeFor({ state: { store } }: ReplicasContext, { group }: ReplicaSpec): Store {
   if (store !== undefined) return store

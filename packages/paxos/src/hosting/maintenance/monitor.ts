@@ -69,6 +69,7 @@ export async function monitorReplicas(ctx: Monitor, state: MonitorState): Promis
       CONFIRMATION_MS,
     )
   await recordFindings(census, localNode(ctx))
+  await unlistIfUnused(census, localNode(ctx))
   report(ctx, state, census)
   if (await repairGroups(ctx, state, census)) {
     await recordFindings(census, localNode(ctx))
@@ -109,6 +110,19 @@ async function recordFindings({ groups, disks, silent }: Census, node: string): 
     flags: { isCurrent: silent.size === 0 && !durable.some(group => isBehindOn(group, node)) },
     ...(isChecked && { isCompleteAbove: hidingNodes(disks).get(node) ?? 0 }),
   })
+}
+/**
+ * Takes a node that has deleted its last replica off the list of nodes with data, so that creating a group no longer
+ * waits for it. An empty disk alone does not suffice: a lost, restored or damaged one lacks groups in which the node is
+ * still a voter. Without the node on the list, the absence of their other nodes would not show that they may exist.
+ */
+async function unlistIfUnused({ all, disks, silent }: Census, node: string): Promise<void> {
+  const { isEmptied, hasReplicas, lostUpTo, isRestored } = disks.answers.get(node) ?? {}
+  if (!isEmptied || hasReplicas || lostUpTo !== undefined || isRestored || silent.size > 0) return
+  if (all.some(group => group.latest.isDurable && homesOf(group).includes(node))) return
+  // the node's own list changes first, as it keeps the node if a replica has arrived meanwhile
+  await disks.update(node, { remove: node, flags: { isEmptied: false } })
+  await disks.publish(disks.answers.get(node)?.list ?? disks.list)
 }
 
 function report(ctx: Monitor, state: MonitorState, { groups, retired, disks, silent }: Census): void {

@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - A node is on the lists of all nodes that are up before it gets its first replica.
-// - A node is removed only after it has dropped its last replica, or an operator has given it up.
+// - A node is removed only if a census finds it neither a voter nor in doubt, or an operator has given it up.
 // - Copies merge in any order. Each addition and removal of a node raises its version, and the highest version counts.
 import type { Store } from '../../disk/store.ts'
 import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'

@@ -28,6 +28,8 @@ export interface NodeFlags {
   readonly decommissionedBy?: string | undefined
   /** True if the node's last census has found all its replicas current. */
   readonly isCurrent?: boolean
+  /** True once the node has deleted its last replica, until its monitor has taken it off the list of nodes with data. */
+  readonly isEmptied?: boolean
 }
 /** What a node with a store reports of it. Other releases read it, so the field names are fixed. */
 export interface NodeData extends DiskDoubt, NodeFlags {
