@@ -1,9 +1,11 @@
 // What the operator is told, and what stays untouched, in the situations of docs/operate/machines.md.
 import { type AnyBehavior, behavior, type ReplicaProgress } from '@troupe/actors'
+import { StoreError } from '@troupe/actors/hosting'
 import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Store } from '../../packages/paxos/src/disk/store.ts'
 import { askStore, nodeReplicasOf, startStored } from '../../packages/paxos/test/fixtures/replica-internals.ts'
 import { copyDisk, restart, simulateWithDisks, startHosts } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
 
@@ -63,6 +65,15 @@ class Scenario {
   stored(nodes: string): Promise<number[]> {
     const count = async (node: string) => (await (await nodeReplicasOf(this.on(node))).ask.seats(undefined)).length
     return Promise.all(nodes.split('').map(count))
+  }
+  /** Starts a node's replica of a sleeping key, whose voting record the disk fails to return. The node drops it. */
+  async damage(node: string, key: string): Promise<void> {
+    const [spec] = await (await nodeReplicasOf(this.on(node))).ask.seats(`tally/${key}`)
+    const load = vi.spyOn(Store.prototype, 'load').mockImplementationOnce(() => {
+      throw new StoreError('lost', 'the voting record is damaged')
+    })
+    onTestFinished(() => load.mockRestore())
+    await startStored(this.on(node), spec!).catch(() => {}) // the start is refused
   }
   async awake(node: string): Promise<number> {
     const registry = await nodeReplicasOf(this.on(node))
@@ -221,7 +232,7 @@ test.for(['restored', 'damaged'])(
         restoreB()
         await s.start('b')
       } else {
-        // a registry does the same when it finds a replica's voting record damaged
+        // 0.7.0 drops a damaged replica in this way, without putting the disk in doubt
         const registry = await nodeReplicasOf(s.on('b'))
         for (const { member, group } of await registry.ask.seats('tally/late')) await registry.ask.forget(member, group)
       }
@@ -240,6 +251,47 @@ test.for(['restored', 'damaged'])(
       await expect(s.add('d', ['late'])).rejects.toThrow('may be on nodes that are not up (a, b, c)')
     }),
 )
+
+test.for(['runs on', 'restarts'])(
+  'a key does not start empty if the node that has dropped its damaged replica %s',
+  how =>
+    withKeys(async s => {
+      await s.start('de')
+      const group = await s.open('a')
+      await replicas(group.at('k1')).replace('a', 'd')
+      await replicas(group.at('k1')).replace('c', 'e')
+      await s.sleep(8_000)
+      await s.kill('ac')
+      await s.damage('b', 'k0')
+      await s.sleep(8_000)
+      if (how === 'restarts') {
+        await s.kill('b')
+        await s.start('b')
+      }
+      await expect(s.add('d', ['k0'])).rejects.toThrow('not up (a, c) and on the former disks of b')
+      await s.start('ac')
+      expect(await s.add('d', ['k0'])).toEqual([2])
+    }),
+)
+
+test('a damaged replica is repaired without a call, and then its disk is no longer in doubt', () =>
+  withKeys(async s => {
+    await s.start('de')
+    const group = await s.open('a')
+    await replicas(group.at('k1')).replace('a', 'd')
+    await replicas(group.at('k1')).replace('c', 'e')
+    await s.sleep(8_000)
+    s.log.length = 0
+    await s.damage('b', 'k0')
+    expect(await s.add('d', ['new'])).toEqual([1])
+    await s.sleep(8_000)
+    expect(s.on('b').health().replicas).toMatchObject({ underReplicated: 0, uncountedOn: [], caughtUp: true })
+    expect(s.log.filter(line => !line.includes(' info: '))).toEqual([
+      expect.stringContaining('b warn: tally/k0: the disk has lost what it has promised'),
+    ])
+    await s.kill('ac')
+    expect(await s.add('d', ['newer'])).toEqual([1])
+  }))
 
 test('a late start of a removed replica leaves nothing on its disk', () =>
   withKeys(async s => {

@@ -30,7 +30,7 @@ import type { Command } from './machine/command.ts'
 import type { StoredDataNodes } from './storage/data-nodes.ts'
 import { type Deletion, deletionsOf, isDeleted } from './storage/deletions.ts'
 import { forgetStoredView, type VoterView } from './storage/inventory.ts'
-import type { NodeFlags } from './storage/node-data.ts'
+import { markDiskInDoubt, type NodeFlags } from './storage/node-data.ts'
 import { GroupRefused } from './group-errors.ts'
 import type { ReplicaBehavior } from './replica-actor.ts'
 import type { PackedEffect } from './storage/packed-votes.ts'
@@ -175,6 +175,7 @@ export const nodeReplicas = behavior(import.meta, {
         // the replica must never vote again: without its spec it counts as lost, and a new member replaces it
         if (error instanceof StoreError && error.code === 'lost') {
           reportDataLoss(ctx, spec, 'what it has promised')
+          markDiskInDoubt(store, ctx.state, nodeOf(member))
           forget(ctx, member)
         }
         throw toRefusal(self, member, error)

@@ -9,7 +9,7 @@ import { type DataNodes, minReplicasOf } from '../storage/data-nodes.ts'
 
 /** Why a node's disk may lack groups in which the node is a voter. */
 export interface DiskDoubt {
-  /** The node has lost a disk, and may not have got back the groups with up to this many replicas. */
+  /** The node has lost a disk or a replica, and may not have got back the groups with up to this many replicas. */
   readonly lostUpTo?: number
   /** The disk was restored from a backup, and has not been compared with the other nodes yet. */
   readonly isRestored?: true

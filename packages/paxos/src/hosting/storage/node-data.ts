@@ -3,10 +3,12 @@
 // Invariants:
 // - A node is added to its own list before any other. So if it first learns from others that it is listed, it has lost
 //   a disk, or was down when a group chose it.
+// - A node that drops a damaged replica is in the same doubt.
 // - That doubt is stored in one record with the list, so a restart cannot lose it.
 // - A node that has replicas lists itself, whatever the others have concluded.
 import { environmentOf, type RecoveryRole, type Sends } from '@troupe/actors/hosting'
 import { isMember } from '@troupe/actors/internal'
+import type { Store } from '../../disk/store.ts'
 import type { RegistryState } from '../node-replicas.ts'
 import type { DiskDoubt } from '../placement/hidden-groups.ts'
 import { MAX_REPLICAS, type ReplicaSpec } from '../replica-spec.ts'
@@ -15,6 +17,7 @@ import {
   type DataNodes,
   isSameList,
   readDataNodes,
+  type StoredDataNodes,
   unionOf,
   withNode,
   withoutNode,
@@ -63,8 +66,7 @@ export async function updateNodeData(
   if (deletions !== undefined) await applyDeletions(state, deletions)
   const { node = '' } = environmentOf(by)
   state.flags = { ...state.flags, ...flags }
-  const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
-  const before = (state.dataNodes ??= readDataNodes(store, specs))
+  const before = dataNodesOf(store, state)
   let list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
   if (seats.size > 0) list = withNode(list, node, Infinity)
   const isListed = list.nodes.includes(node)
@@ -86,4 +88,18 @@ export async function updateNodeData(
     isDecommissioned: state.flags.decommissionedBy !== undefined && isMember(by, state.flags.decommissionedBy),
     ...(lostUpTo > 0 && { lostUpTo, isCurrent: false }),
   }
+}
+/**
+ * Treats the disk as lost until a census finds it complete. Call this before a damaged replica is deleted, as the node
+ * then no longer shows that the group exists.
+ */
+export function markDiskInDoubt(store: Store, state: RegistryState, node: string): void {
+  const marked = { ...withNode(dataNodesOf(store, state), node, Infinity), lostUpTo: MAX_REPLICAS }
+  writeDataNodes(store, marked)
+  state.dataNodes = marked
+}
+
+function dataNodesOf(store: Store, state: RegistryState): StoredDataNodes {
+  const specs = (): ReplicaSpec[] => [...state.seats.values()].flatMap(members => [...members.values()])
+  return (state.dataNodes ??= readDataNodes(store, specs))
 }
