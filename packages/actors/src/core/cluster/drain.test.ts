@@ -11,7 +11,7 @@ import type { ClusterThread } from './thread.ts'
 /** Empties a node with one actor, of version 1; gives where it was to go, and how that ended. */
 async function emptied(others: Record<string, string>, takes: string): Promise<unknown[]> {
   const loaded = { behavior: { version: 1, [source]: { url: '', name: 'thing' } }, protocol: { name: 'thing' } }
-  const address = { id: 'thing#1' }
+  const address = { id: 'thing#1', protocol: loaded.protocol }
   const closeStages = { recalls: { isOnCall: () => false } }
   const cell = { status: 'running', loaded, address, core: { closeStages } } as unknown as Cell
   let notify: (cell: Cell, isHere: boolean) => void
