@@ -90,6 +90,73 @@ describe('a ring stays open while its home moves', () => {
     }))
 })
 
+describe('the home of a ring follows its present users', () => {
+  async function pass(
+    cores: Cores,
+    sender: Channel<number>,
+    receivers: Channel<number>[],
+    count: number,
+  ): Promise<void> {
+    for (const n of upTo(count)) {
+      await sender.send(n)
+      await receivers[n % receivers.length]!.receive()
+      if (n % 8 === 0) await cores.sim.sleep(1)
+    }
+    await cores.sim.sleep(10)
+  }
+
+  test('the home leaves a worker for the only receiver, although an end is still in transit', () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 8, 1)
+      cores.giving(ends[1]!.sender)
+      await pass(cores, ends[0]!, [ends[2]!], 100)
+      expect(homeOf(ends)).toBe(2)
+    }))
+
+  test.each(['polled', 'received'])('the home ends at the only receiver, although another thread has %s before', what =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 8, 1)
+      if (what === 'polled') ends[1]!.tryReceive()
+      else await pass(cores, ends[1]!, [ends[1]!], 1)
+      await pass(cores, ends[1]!, [ends[2]!], 2_000)
+      expect(homeOf(ends)).toBe(2)
+    }),
+  )
+
+  test.each([
+    { earlier: 0, count: 100 },
+    { earlier: 1, count: 1_200 },
+  ])("the home goes to a pool's feeder within $count values, after $earlier of another sender", ({ earlier, count }) =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 8, 1)
+      await pass(cores, ends[1]!, [ends[1]!], earlier)
+      await pass(cores, ends[0]!, [ends[1]!, ends[2]!], count)
+      expect(homeOf(ends)).toBe(0)
+    }),
+  )
+})
+
+test('receivers fail if the loss of the former home has cut off the only sender', () =>
+  onRings(async cores => {
+    cores.sim.on('threadLost', () => {})
+    const ends = everywhere<number>(cores, 8, 1)
+    await ends[0]!.send(1)
+    await ends[2]!.receive()
+    const release = cores.hold(0, 1)
+    const releaseAnswer = cores.hold(2, 0)
+    ;(await beginMove(cores, ends, 1, 2))()
+    await cores.until(() => homeOf(ends) === 2)
+    release()
+    await cores.sim.sleep(20)
+    const waiting = ends[2]!.receive()
+    waiting.catch(() => {})
+    cores.sim.loseThread(1)
+    await cores.sim.sleep(20)
+    releaseAnswer()
+    expect(() => ends[0]!.close()).toThrow(/lost/)
+    expect(await cores.fate(waiting)).toMatchObject({ code: 'thread-lost' })
+  }))
+
 describe('the memory of a ring whose home has moved', () => {
   test('ring memory stays flat while channels move, and are collected on their creator first', () =>
     onCollected(
@@ -149,8 +216,11 @@ test.each(upTo(SEEDS).map(n => FIRST_SEED + n))(
             if (isSent) queue.push(`value ${step}`)
           } else if (action < 7) expect(end.tryReceive()?.value).toBe(queue.shift())
           else if (action < 9) chanOf(end).proxy?.requestHome()
-          else if (action === 9) release = release === undefined ? block(cores, random.below(3)) : void release()
-          else await cores.sim.sleep(random.below(20))
+          else if (action > 9) await cores.sim.sleep(random.below(20))
+          else {
+            release?.()
+            release = random.below(2) === 0 ? block(cores, random.below(3)) : undefined
+          }
         }
         const lost = 1 + random.below(2)
         release?.()

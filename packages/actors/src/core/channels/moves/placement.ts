@@ -32,6 +32,7 @@ const MAX_STAY_DOUBLINGS = 6
 export const MAX_VALUES_TO_MOVE = 4_096
 
 export const receivesBeforeMove = (moves: number): number => RECEIVES_BEFORE_MOVE << Math.min(moves, MAX_DOUBLINGS)
+export const sendsBeforeMove = (moves: number): number => SENDS_BEFORE_MOVE << Math.min(moves, MAX_DOUBLINGS)
 
 export class HomePlacement {
   readonly moves: number
@@ -107,9 +108,8 @@ export class HomePlacement {
       this.#pollingThread = -1
       return to
     }
-    const doublings = Math.min(this.moves, MAX_DOUBLINGS)
     if (this.#receiver >= 0 && this.#receives >= receivesBeforeMove(this.moves)) return this.#receiver
-    return this.#receiverChanges >= MIN_RECEIVER_CHANGES && this.#sends >= SENDS_BEFORE_MOVE << doublings
+    return this.#receiverChanges >= MIN_RECEIVER_CHANGES && this.#sends >= sendsBeforeMove(this.moves)
       ? this.#sender
       : undefined
   }

@@ -7,13 +7,12 @@
 // - A thread's waiters are served in order, and none ahead of a senior waiter of another thread (seats.ts).
 // - The home's port also serves the operations that other threads had sent to the home before they found the ring.
 // - Whatever the ring cannot do seals it. The home then takes its values and waiters back (control.ts).
-import { PRODUCED_EPOCH, WAKE } from '../../frames/channel-frame.ts'
+import { WAKE } from '../../frames/channel-frame.ts'
 import { Alarm } from '../../timers.ts'
 import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
 import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
 import { DRAINED, NOTHING } from '../home.ts'
-import { receivesBeforeMove } from '../moves/placement.ts'
 import type { Proxy } from '../remote/proxy.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
 import type { ChannelThread } from '../thread.ts'
@@ -21,6 +20,7 @@ import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALU
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
 import { log2 } from './arena.ts'
 import type { Scratch } from './encoding.ts'
+import { belongsToReceiver, belongsToSender } from './placement.ts'
 import type { Ring, RingOutcome, Takers } from './ring.ts'
 import type { RingHold, Rings } from './rings.ts'
 import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './seats.ts'
@@ -40,7 +40,9 @@ const MAX_SKIPPED_POLLS = 1024
 const CLAIM_RETRY_MS = 1
 /** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
 const MIN_RECEIVED_IN_A_ROW = 16
-const SENDS_PER_PLACEMENT_CHECK = 256
+const SENDS_PER_PLACEMENT_CHECK = 64
+/** The seat shows only some receives, because senders read its cache line. */
+const RECEIVES_PER_NOTE = 8
 
 /** Why a queue's waiters were not all served. 'behind': there is a senior waiter, or no value or slot. */
 type Obstacle = 'none' | 'behind' | 'claimed'
@@ -86,6 +88,7 @@ export class Port {
   /** The binary logarithm of the values received in a row, when placement was last checked. */
   #checkedDoublings = 0
   #sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
+  #receivesUntilNote = 1
   #skippedPolls = 0
   #nextSkippedPolls = 1
   #isOwing = false
@@ -168,12 +171,10 @@ export class Port {
     else if (this.#seats.mayNeedWaking(RECEIVERS)) this.#wake(this.#receivers, false)
     if (this.#sendsUntilCheck <= 0) this.#checkSenderPlacement()
   }
-  /** With several receiving threads, the home belongs on the only sending one, so that the loss of a receiver spares it. */
   #checkSenderPlacement(): void {
+    const { proxy } = this.#chan
     this.#sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
-    const seats = this.#seats
-    if (!this.#isAttached() || this.#chan.proxy === undefined || seats.haveOthersTried(SENDERS)) return
-    if (seats.all.filter(seat => seats.hasTried(seat, RECEIVERS)).length > 1) this.#chan.proxy.requestHome()
+    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) proxy.requestHome()
   }
 
   /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. */
@@ -185,12 +186,18 @@ export class Port {
     const outcome = this.ring.pop(scratch, reserved)
     if (outcome === 'sealed') this.#chan.leaveRing()
     if (outcome !== 'ok') return outcome === 'closed' ? DRAINED : NOTHING
+    this.#countReceive()
     let value = scratch.borrow(this.#core)
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)
     if (this.#seats.mayNeedWaking(SENDERS)) this.#wake(this.#senders, false)
     if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0) this.#checkPlacement()
     return value
+  }
+  #countReceive(): void {
+    if (--this.#receivesUntilNote > 0) return
+    this.#receivesUntilNote = RECEIVES_PER_NOTE
+    this.#seats.noteReceive(this.ring.received)
   }
   /** A thread that polls gets the home, so that the loss of another worker spares the channel. The main thread is never lost. */
   #notePoll(proxy: Proxy): void {
@@ -218,8 +225,7 @@ export class Port {
     if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
     this.#checkedDoublings = log2(receivedInARow)
     if (home !== undefined) return home.ringControl!.noteLocalUse(ownInARow)
-    if (receivedInARow < receivesBeforeMove(proxy!.entry.epoch % PRODUCED_EPOCH)) return
-    if (!this.#seats.haveOthersTried(RECEIVERS) || ownInARow >= MIN_RECEIVED_IN_A_ROW ** 2) proxy!.requestHome()
+    if (belongsToReceiver(this.hold, proxy!.entry)) proxy!.requestHome()
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
@@ -382,6 +388,7 @@ export class Port {
     this.#taking = waiter
     this.#seats.addTakers(-1)
     const outcome = this.ring.pop(scratch, 0)
+    if (outcome === 'ok') this.#countReceive()
     const isComplete = this.#endClaim(queue, waiter, outcome)
     this.#taking = undefined
     if (!isComplete) this.#seats.addTakers(1)

@@ -79,6 +79,7 @@ export class Ring {
   /** How many values in a row this thread has received, and how many of the latest it had sent itself. */
   receivedInARow = 0
   ownInARow = 0
+  sentInARow = 0
   readonly #arena: Arena
   readonly #words: Int32Array
   readonly #at: number
@@ -94,6 +95,7 @@ export class Ring {
   /** HEAD as last read. It counts only while this thread has blocks, for which `freeTaken` keeps it from going stale. */
   #knownHead = 0
   #nextReceived = 0
+  #nextSent = 0
   /** The blocks of this thread that may still be read: for each, the position after its value, and its address. */
   readonly #sent = new RingQueue<number>(0)
 
@@ -227,7 +229,8 @@ export class Ring {
       this.#hasRoom = false
       const next = (this.#tail + STEP) | 0
       if (!this.#swapTail(next, block)) continue
-      this.#tail = next
+      this.sentInARow = this.#tail === this.#nextSent ? this.sentInARow + 1 : 1
+      this.#tail = this.#nextSent = next
       if ((next & (STEP * CELLS_PER_LINE - 1)) === 0) Atomics.store(this.#words, this.#at + TAIL, next)
       this.#sent.push(next)
       this.#sent.push(block)

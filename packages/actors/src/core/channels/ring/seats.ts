@@ -40,6 +40,8 @@ const WOKEN_AT = 10
 const HAS_TRIED = 12
 /** The number of waiting receivers. It drops before one of them takes its value. */
 const TAKERS = 14
+/** About how many values had been received from the ring when the thread last got one, or 0 if it has got none. */
+const RECEIVED_AT = 15
 const SEAT_WORDS = 16
 
 // The states of one side of a seat. A thread that naps has a timer, so its wake-up can be put off.
@@ -153,6 +155,15 @@ export class Seats {
   }
   haveOthersTried(side: Side): boolean {
     return this.all.some(seat => seat !== this.own && this.hasTried(seat, side))
+  }
+
+  noteReceive(received: number): void {
+    Atomics.store(this.#words, this.own + RECEIVED_AT, received)
+  }
+  /** Counts the threads that wait for a value, or have got one since `received` values had been received. */
+  receiversSince(received: number): number {
+    const hasReceived = (seat: number): boolean => Atomics.load(this.#words, seat + RECEIVED_AT) > Math.max(0, received)
+    return this.all.filter(seat => this.isParked(seat, RECEIVERS) || hasReceived(seat)).length
   }
 
   // ── this thread's waiters ───────────────────────────────────────────────────────────────────────────────────

@@ -1,0 +1,31 @@
+// Decides whether a thread that uses a ring should ask for the channel's home. The rules are those of moves/placement.ts,
+// but the home sees no operations on a ring. Where it is matters little for speed, but the channel is lost with its thread.
+import { PRODUCED_EPOCH } from '../../frames/channel-frame.ts'
+import { receivesBeforeMove, sendsBeforeMove } from '../moves/placement.ts'
+import type { ChannelEntry } from '../remote/entries.ts'
+import type { RingHold } from './rings.ts'
+import { RECEIVERS, SENDERS } from './seats.ts'
+
+/** Threads take turns on a ring in bursts. So beside others, a thread counts as alone only after a run this many times as long. */
+const BURST_FACTOR = 16
+/** A thread that has received this many of its own values in a row would be faster with the home, and without a ring. */
+const MIN_OWN_VALUES = 256
+/** A thread counts as a receiver while it waits, and until this many further values have been received. */
+const RECENT_VALUES = 256
+
+/** True if this thread is the only receiver. The main thread is never lost, and keeps a channel that has had several. */
+export function belongsToReceiver({ ring, seats }: RingHold, { epoch, homeThread }: ChannelEntry): boolean {
+  const needed = receivesBeforeMove(epoch % PRODUCED_EPOCH)
+  if (ring.receivedInARow < needed) return false
+  if (!seats.haveOthersTried(RECEIVERS) || ring.ownInARow >= MIN_OWN_VALUES) return true
+  const isRival = (seat: number): boolean => seat !== seats.own && seats.isParked(seat, RECEIVERS)
+  return homeThread !== 0 && ring.receivedInARow >= BURST_FACTOR * needed && !seats.all.some(isRival)
+}
+
+/** True if this thread is the only sender, and several receive. The loss of a receiver then spares the channel. */
+export function belongsToSender({ ring, seats }: RingHold, { epoch, homeThread }: ChannelEntry): boolean {
+  const hasOutlastedOthers =
+    homeThread !== 0 && ring.sentInARow >= BURST_FACTOR * sendsBeforeMove(epoch % PRODUCED_EPOCH)
+  if (!hasOutlastedOthers && seats.haveOthersTried(SENDERS)) return false
+  return seats.receiversSince(ring.received - RECENT_VALUES) > 1
+}
