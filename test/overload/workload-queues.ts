@@ -138,6 +138,12 @@ const QUEUES = {
 export type QueueName = keyof typeof QUEUES
 export const QUEUE_NAMES = Object.keys(QUEUES) as QueueName[]
 
+/** True if calls that need over a tenth of their timeout suddenly become fast. The manual excepts that from its bound. */
+export function hasSlowStart(name: QueueName, { shape, spells, serviceMs, calls }: Workload): boolean {
+  const { width = 1 }: Queue = QUEUES[name]
+  return shape === 'cold start' && durationOf(spells, 0, width * serviceMs) > calls[0]!.deadlineMs / 10
+}
+
 type Caller = (call: Call, number: number) => Promise<unknown>
 
 async function byRef(sim: Simulation, target: Target): Promise<Caller> {
