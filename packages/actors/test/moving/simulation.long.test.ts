@@ -40,9 +40,7 @@ const WANTED = [
   ...['frames held', 'frames sent on', 'others’ frames held', 'others’ frames sent on'],
   ...['frames held for their sender', 'frames let go by a mark', 'rolled back', 'copy dropped', 'route forgotten'],
   ...['started: moved', 'started: restarted', 'stopping: moved', 'stopping: faulted', 'stopping: stopped'],
-  ...['reply', 'no', 'later', 'fault', 'expired', 'aborted', 'stopped', 'ask-cycle', 'mailbox-full'].map(
-    how => `ask: ${how}`,
-  ),
+  ...['reply', 'no', 'fault', 'expired', 'aborted', 'stopped', 'ask-cycle', 'mailbox-full'].map(how => `ask: ${how}`),
   ...[
     'timer fired',
     'timer cancelled',
@@ -52,6 +50,8 @@ const WANTED = [
     'pipe',
     'late reply',
   ],
+  // A refusal in a late reply is so rare that only the fixed seeds are sure to meet it.
+  ...(FIRST === 0 ? ['ask: later'] : []),
   ...['lookup: found', 'child here', 'child placed', 'drain', 'stop awaited', 'ready', 'readonly beside readonly'],
   ...['channel: sent', 'channel: received', 'closed in the middle'],
 ]
