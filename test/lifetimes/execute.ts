@@ -108,6 +108,9 @@ class Execution {
         if (step.do !== 'spawn') continue
         this.#begin(step, () => this.#retire(step.actor))
         await this.#settle()
+        if (!this.#isWokenByOwnJob(step.actor)) continue
+        this.#begin(step, () => this.#retire(step.actor))
+        await this.#settle()
       }
       feeding.abort()
       this.#collect(jobs)
@@ -209,6 +212,13 @@ class Execution {
     if (!(await this.#actors[actor]!.ask.holdsLock().catch(() => true)))
       this.#history.violate('an actor has lost its lock', `actor ${actor}`)
     await this.#stop(actor)
+  }
+  /** A job reports its end to its key. If the key is stopping, that call starts the next actor, which takes the lock. */
+  #isWokenByOwnJob(actor: number): boolean {
+    const history = this.#history
+    const [next, stopped] = history.statesOf(actor).toReversed()
+    if (!this.#keys.has(actor) || stopped?.cancelledAt === undefined || !history.isRunning(next!)) return false
+    return stopped.children.some(run => run.step.do === 'once' && history.lastMomentOf(run) >= stopped.cancelledAt!)
   }
   async #stop(actor: number): Promise<void> {
     const history = this.#history

@@ -71,3 +71,14 @@ test.for([0, 1])("a leave waits for a goroutine that another node's goroutine ha
   ]
   expect(await execute({ seed: 1, nodes: 2, capacity: 0, body })).toMatchObject({ violations: [], losses: [] })
 })
+
+test('a key that its own job wakes after the final stop is not taken for a leaked lock', async () => {
+  const job: Step = { do: 'once', body: [{ do: 'io', ms: 100 }] }
+  const body: Step[] = [
+    { do: 'spawn', actor: 0, hasStopping: false, body: [{ do: 'keep', kind: 'mutex' }, job] },
+    { do: 'at', ms: 500, body: [{ do: 'stop', actor: 0 }] },
+  ]
+  const history = await execute({ seed: 1, nodes: 0, capacity: 0, isExplicit: true, body })
+  expect(history.violations).toEqual([])
+  expect(history.statesOf(0)).toHaveLength(3)
+})
