@@ -32,6 +32,10 @@ test('the same holds for replicas that send heartbeats only on demand', () => {
   for (const seed of seedsFrom(0, SEEDS)) expect(() => run(seed, { isQuiescent: true }), `seed ${seed}`).not.toThrow()
 })
 
+test('a candidate that was restored and has caught up does not wait for a voter that is lost later', () => {
+  expect(() => run(15_032_891, { isQuiescent: true })).not.toThrow()
+})
+
 test('the same seed is the same run', () => expect(run(7)).toEqual(run(7)))
 
 test.each<[string, RunOptions]>([

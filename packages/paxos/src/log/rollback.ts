@@ -69,7 +69,14 @@ export class RollbackCheck {
     const answers = others.flatMap(other => this.#answers.get(other) ?? [])
     if (answers.length < others.length || answers.some(({ epoch }) => epoch > members.epoch)) return promised
     const own = laterBallot(promised, epochStart(members.epoch))
-    const latest = answers.reduce((last, answer) => laterBallot(last, answer.promised), own)
+    let latest = own
+    for (const answer of answers) {
+      latest = laterBallot(latest, answer.promised)
+      // A voter may have heard a `prepare` of this replica without promising it. A promise below that ballot would
+      // restart the check at the voter's next answer. One of a later epoch would block the elections of this epoch.
+      const heard = answer.heard?.ballot
+      if ((heard?.epoch ?? 0) <= members.epoch) latest = laterBallot(latest, heard)
+    }
     this.#upTo = Math.max(end, ...answers.map(({ last, decided }) => last ?? decided))
     const isSame = this.#upTo === end && compareBallots(latest, own) === 0
     this.areAllCopies = answers.every(({ isCopy }) => isCopy === true)
