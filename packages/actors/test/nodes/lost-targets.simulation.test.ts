@@ -254,6 +254,27 @@ test.each(SEEDS)('messages that follow a move are handled if the move is undone:
   expect(undone).toBeGreaterThan(0)
 })
 
+/** The move waits for c, where the actor was before. So it is offered to b just as the loss of c becomes final there. */
+async function arriveDuringLoss(cluster: SimulatedNodes): Promise<void> {
+  quiet(cluster)
+  const a = cluster.system('a')
+  const ref = await a.spawn(desk, undefined, { on: node('a') })
+  const onlooker = await a.spawn(watcher, undefined, { on: node('a') })
+  await onlooker.ask.watch(ref)
+  for (const name of ['b', 'c', 'a']) await ref.move(node(name)) // b still takes it to be on c
+  for (const number of [0, 1]) cluster.block('c', number)
+  const moves = Promise.allSettled([onlooker, ref].map(one => one.move(node('b'))))
+  await a.sleep(500)
+  cluster.kill('c')
+  await moves
+  await a.sleep(3_000)
+  expect([await onlooker.ask.why(), await ref.ask.ping()]).toEqual(['alive', 'pong'])
+}
+
+test('an actor is not taken for lost while it moves to a thread that last saw it on a lost node', async () => {
+  for (let seed = 1; seed <= 60; seed++) await simulateNodes(seed, arriveDuringLoss)
+})
+
 async function moveAfterLoss(cluster: SimulatedNodes): Promise<void> {
   quiet(cluster)
   const a = cluster.system('a')

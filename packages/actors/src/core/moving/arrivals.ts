@@ -123,6 +123,12 @@ export class Arrivals {
     return this.#arrivals.get(route)?.waiting.push(frame()) !== undefined
   }
 
+  /** Routes an arriving actor's frames to the source of its move. The offer proves that the actor has got that far. */
+  locateAtSource(route: LiveRoute): void {
+    const arrival = this.#arrivals.get(route)
+    if (arrival !== undefined) route.updateLocation(arrival.from, arrival.epoch - 1)
+  }
+
   /** Cancels the arrival of an actor that stopped before its copy became live. */
   ended(route: LiveRoute): void {
     const arrival = this.#arrivals.get(route)
