@@ -1,11 +1,10 @@
 // What the operator is told, and what stays untouched, in the situations of docs/operate/machines.md.
 import { type AnyBehavior, behavior, type ReplicaProgress } from '@troupe/actors'
-import { StoreError } from '@troupe/actors/hosting'
 import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import { Store } from '../../packages/paxos/src/disk/store.ts'
+import { expect, test, vi } from 'vitest'
+import { damageNextLoad } from '../../packages/paxos/test/fixtures/damaged-load.ts'
 import { askStore, nodeReplicasOf, startStored } from '../../packages/paxos/test/fixtures/replica-internals.ts'
 import { copyDisk, restart, simulateWithDisks, startHosts } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
 
@@ -69,10 +68,7 @@ class Scenario {
   /** Starts a node's replica of a sleeping key, whose voting record the disk fails to return. The node drops it. */
   async damage(node: string, key: string): Promise<void> {
     const [spec] = await (await nodeReplicasOf(this.on(node))).ask.seats(`tally/${key}`)
-    const load = vi.spyOn(Store.prototype, 'load').mockImplementationOnce(() => {
-      throw new StoreError('lost', 'the voting record is damaged')
-    })
-    onTestFinished(() => load.mockRestore())
+    damageNextLoad()
     await startStored(this.on(node), spec!).catch(() => {}) // the start is refused
   }
   async awake(node: string): Promise<number> {
