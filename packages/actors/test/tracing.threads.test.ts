@@ -159,6 +159,8 @@ test('errors are recorded where they happen and where they arrive; a refusal is 
 test('messages that wait keep their trace while their actor moves, and so does what is sent after its way', async () => {
   const mover = await system.spawn(follower, last, { on: thread(1) })
   const relay = await system.spawn(follower, mover, { on: thread(1) })
+  // Until thread 1 knows that thread 2 has the behavior, an actor that is asked to move goes on with its messages.
+  await (await system.spawn(follower, last, { on: thread(1) })).move(thread(2))
   const heard = (all: Seen[]): boolean => all.filter(({ kind }) => kind === 'consumer').length === 4
   const seen = await traced(async () => {
     const gate = system.channel<never>()
