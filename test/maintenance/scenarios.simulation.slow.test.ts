@@ -6,7 +6,13 @@ import { sharded } from '@troupe/ring'
 import { expect, test, vi } from 'vitest'
 import { damageNextLoad } from '../../packages/paxos/test/fixtures/damaged-load.ts'
 import { askStore, nodeReplicasOf, startStored } from '../../packages/paxos/test/fixtures/replica-internals.ts'
-import { copyDisk, restart, simulateWithDisks, startHosts } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+import {
+  copyDisk,
+  damageDisk,
+  restart,
+  simulateWithDisks,
+  startHosts,
+} from '../../packages/paxos/test/fixtures/simulated-disks.ts'
 
 vi.mock(
   '../../packages/paxos/src/disk/open-store.ts',
@@ -269,6 +275,69 @@ test.for(['runs on', 'restarts'])(
       expect(await s.add('d', ['k0'])).toEqual([2])
     }),
 )
+
+test.for([
+  { part: 'its spec', margin: 0 },
+  { part: 'all its records', margin: 2_000 },
+])('a key does not start empty if a node cannot read $part', ({ margin }) =>
+  withKeys(async s => {
+    for (const key of ['before', 'target', 'after']) {
+      await s.add('a', [key])
+      await s.sleep(6_000)
+    }
+    await s.start('de')
+    const group = await s.open('a')
+    await replicas(group.at('k1')).replace('a', 'd')
+    await replicas(group.at('k1')).replace('c', 'e')
+    await s.sleep(8_000)
+    await s.kill('abc')
+    damageDisk('b', 'tally/target', margin)
+    await s.start('b')
+    await s.sleep(8_000)
+    await expect(s.add('d', ['target'])).rejects.toThrow('not up (a, c) and on the former disks of b')
+    await s.start('ac')
+    await s.sleep(15_000)
+    expect(await s.add('d', ['target'])).toEqual([2])
+    expect(s.on('b').health().replicas).toMatchObject({ underReplicated: 0, caughtUp: true })
+    // the same damage causes no second doubt
+    await s.kill('abc')
+    await s.start('b')
+    expect(await s.add('d', ['new'])).toEqual([1])
+  }),
+)
+
+test('a group of one replica with an unreadable spec starts empty only after acceptLoss', () =>
+  withKeys(async s => {
+    const open = () => s.on('b').spawn(replicated(tally, { name: 'only on b', replicas: 1, nodes: ['b'] }))
+    await (await open()).ask.add()
+    await s.kill('b')
+    damageDisk('b', 'only on b')
+    await s.start('b')
+    await s.sleep(8_000)
+    await expect(open()).rejects.toThrow('the former disks of b')
+    await s.on('a').acceptLoss('b')
+    expect(await (await open()).ask.add()).toBe(1)
+  }))
+
+test('a census does not end the doubt about a replica that was dropped after it began', () =>
+  withKeys(async s => {
+    await s.start('de')
+    const group = await s.open('a')
+    await replicas(group.at('k1')).replace('a', 'd')
+    await replicas(group.at('k1')).replace('c', 'e')
+    await s.sleep(8_000)
+    const [b, d] = await Promise.all([nodeReplicasOf(s.on('b')), nodeReplicasOf(s.on('d'))])
+    await s.damage('b', 'k1')
+    while ((await d.ask.running('tally/k1')).length === 0) await s.sleep(5)
+    await s.damage('b', 'k0')
+    // a and c fail when that census has ended, and before the next one has repaired k0
+    s.log.length = 0
+    while (!s.log.some(line => line.startsWith('b info: repair finished'))) await s.sleep(5)
+    expect(await b.ask.seats('tally/k0')).toEqual([])
+    await s.kill('ac')
+    await s.sleep(8_000)
+    await expect(s.add('d', ['k0'])).rejects.toThrow('not up (a, c) and on the former disks of b')
+  }))
 
 test('a damaged replica is repaired without a call, and then its disk is no longer in doubt', () =>
   withKeys(async s => {

@@ -50,6 +50,8 @@ const DISK_FULL_CODES = new Set(['ENOSPC', 'EDQUOT'])
 
 /** The on-disk storage of many named logs, such as those of a node's replicas. */
 export class Store {
+  /** True if whole logs may be missing, as a part of the disk was unreadable. Only the first store to open it knows. */
+  readonly mayLackLogs: boolean
   readonly #disk: Disk
   readonly #segments: Segments
   readonly #journal: Journal
@@ -78,6 +80,7 @@ export class Store {
     this.#disk = disk
     this.#closed = closed
     this.#segments = new Segments(disk)
+    this.mayLackLogs = this.#segments.catalog.isIncomplete && this.#segments.damage.size > 0
     this.#journal = new Journal(this.#segments, segment)
     this.#cleaner = new Cleaner(this.#segments, this.#journal)
     this.#reserve = new Reserve(disk, reserve)

@@ -37,7 +37,15 @@ import type { PackedEffect } from './storage/packed-votes.ts'
 import { recoverReplicas, recoveryText } from './storage/recovery.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { answerQuery, type StoreQuery } from './storage/store-queries.ts'
-import { forgetReplica, recordsOf, resealedLog, specName, specRecord, storedSpecs } from './storage/stored-values.ts'
+import {
+  forgetReplica,
+  recordsOf,
+  resealedLog,
+  specName,
+  specNames,
+  specRecord,
+  storedSpecs,
+} from './storage/stored-values.ts'
 import type { Pauses } from './effects/tell-pause.ts'
 import { type WakeNote, writeWakeNote } from './storage/wake-notes.ts'
 
@@ -113,6 +121,7 @@ export const nodeReplicas = behavior(import.meta, {
     const { running, isCopyTold } = ctx.state
     ctx.state = { ...ctx.state, ...stateOf(store, folder), running, isCopyTold, ...(recovery && { recovery }) }
     warnOfDamage(ctx, store)
+    doubtIfReplicasAreMissing(ctx, store)
     reportForeignReplicas(ctx)
     startMonitor(ctx).catch(() => {}) // it runs already, or the system is closing
   },
@@ -248,6 +257,15 @@ export function stateOf(store: Store | undefined, folder = ''): RegistryState {
   return { running: new Map(), seats, store, folder, isCopyTold: false }
 }
 
+/** A replica without a readable spec is in no inventory, so the node would answer as if it had never had the group. */
+function doubtIfReplicasAreMissing(ctx: ReplicasContext, store: Store): void {
+  const { seats } = ctx.state
+  const members = seats.values().flatMap(group => group.keys())
+  const unreadable = new Set(specNames(store)).difference(new Set(members.map(specName)))
+  if (localNode(ctx) === '' || (unreadable.size === 0 && !store.mayLackLogs)) return
+  markDiskInDoubt(store, ctx.state, localNode(ctx))
+  for (const name of unreadable) store.forget(name) // or each restart would renew the doubt
+}
 function reportForeignReplicas(ctx: ReplicasContext): void {
   const local = localNode(ctx)
   const owner = ctx.state.seats

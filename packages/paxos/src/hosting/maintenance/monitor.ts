@@ -63,16 +63,17 @@ const REPAIR_TASK = 'repair the replicas of this node'
 /** Runs one round, and returns the ms until the next. */
 export async function monitorReplicas(ctx: Monitor, state: MonitorState): Promise<number> {
   const census = await Census.take(ctx, ctx.signal)
+  const asOfDamage = census.disks.answers.get(localNode(ctx))?.damageCount ?? 0
   if (state.isCaughtUp)
     await census.recount(
       census.groups.filter(isUnsettled).map(({ name }) => name),
       CONFIRMATION_MS,
     )
-  await recordFindings(census, localNode(ctx))
+  await recordFindings(census, localNode(ctx), asOfDamage)
   await unlistIfUnused(census, localNode(ctx))
   report(ctx, state, census)
   if (await repairGroups(ctx, state, census)) {
-    await recordFindings(census, localNode(ctx))
+    await recordFindings(census, localNode(ctx), asOfDamage)
     report(ctx, state, census)
     await refreshHealth(ctx, census)
   }
@@ -94,7 +95,7 @@ const isBehindOn = ({ voters }: GroupSafety, node: string): boolean =>
   voters.some(voter => voter.node === node && needsRepair(voter))
 
 /** Stores the size of each node's smallest group, and how complete this node's disk is. */
-async function recordFindings({ groups, disks, silent }: Census, node: string): Promise<void> {
+async function recordFindings({ groups, disks, silent }: Census, node: string, asOfDamage: number): Promise<void> {
   const durable = groups.filter(({ latest }) => latest.isDurable)
   for (const [size, some] of Map.groupBy(durable, ({ latest, voters }) => latest.growsTo ?? voters.length)) {
     const homes = new Set(some.flatMap(homesOf))
@@ -108,7 +109,7 @@ async function recordFindings({ groups, disks, silent }: Census, node: string): 
   const isChecked = (lostUpTo !== undefined || isRestored === true) && !lacksGroup
   await disks.update(node, {
     flags: { isCurrent: silent.size === 0 && !durable.some(group => isBehindOn(group, node)) },
-    ...(isChecked && { isCompleteAbove: hidingNodes(disks).get(node) ?? 0 }),
+    ...(isChecked && { isCompleteAbove: hidingNodes(disks).get(node) ?? 0, asOfDamage }),
   })
 }
 /**

@@ -3,7 +3,7 @@
 // Invariants:
 // - A node is added to its own list before any other. So if it first learns from others that it is listed, it has lost
 //   a disk, or was down when a group chose it.
-// - A node that drops a damaged replica is in the same doubt.
+// - A node that drops a damaged replica, or cannot read one, is in the same doubt. Only a later census ends it.
 // - That doubt is stored in one record with the list, so a restart cannot lose it.
 // - A node that has replicas lists itself, whatever the others have concluded.
 import { environmentOf, type RecoveryRole, type Sends } from '@troupe/actors/hosting'
@@ -33,6 +33,8 @@ export interface NodeFlags {
   readonly isCurrent?: boolean
   /** True once the node has deleted its last replica, until its monitor has taken it off the list of nodes with data. */
   readonly isEmptied?: boolean
+  /** How often damage has put the disk in doubt. */
+  readonly damageCount?: number
 }
 /** What a node with a store reports of it. Other releases read it, so the field names are fixed. */
 export interface NodeData extends DiskDoubt, NodeFlags {
@@ -52,6 +54,8 @@ export interface NodeDataUpdate {
   readonly deletions?: readonly Deletion[]
   /** Confirms that the disk lacks no group with more replicas than this. With 0, no doubt remains. */
   readonly isCompleteAbove?: number
+  /** The node's `damageCount` before the census behind `isCompleteAbove`. Later damage makes that finding void. */
+  readonly asOfDamage?: number
   readonly flags?: NodeFlags
 }
 
@@ -59,13 +63,15 @@ export interface NodeDataUpdate {
 export async function updateNodeData(
   by: Sends,
   state: RegistryState,
-  { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, flags, deletions }: NodeDataUpdate,
+  { add, isRelayed, remove, isCompleteAbove: found = MAX_REPLICAS, asOfDamage, flags, deletions }: NodeDataUpdate,
 ): Promise<NodeData | undefined> {
   const { store, seats, recovery } = state
   if (store === undefined) return undefined
   if (deletions !== undefined) await applyDeletions(state, deletions)
   const { node = '' } = environmentOf(by)
   state.flags = { ...state.flags, ...flags }
+  const isOutdated = asOfDamage !== undefined && asOfDamage < (state.flags.damageCount ?? 0)
+  const isCompleteAbove = isOutdated ? MAX_REPLICAS : found
   const before = dataNodesOf(store, state)
   let list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
   if (seats.size > 0) list = withNode(list, node, Infinity)
@@ -97,6 +103,7 @@ export function markDiskInDoubt(store: Store, state: RegistryState, node: string
   const marked = { ...withNode(dataNodesOf(store, state), node, Infinity), lostUpTo: MAX_REPLICAS }
   writeDataNodes(store, marked)
   state.dataNodes = marked
+  state.flags = { ...state.flags, damageCount: (state.flags?.damageCount ?? 0) + 1 }
 }
 
 function dataNodesOf(store: Store, state: RegistryState): StoredDataNodes {

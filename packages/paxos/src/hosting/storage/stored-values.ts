@@ -40,9 +40,10 @@ export function specRecord(spec: ReplicaSpec): StoreEffect<never> {
   const snapshot = { slot: 1, time: 0, members, sessions: [], state: { ...spec, isNew: false } }
   return { do: 'snapshot', snapshot, first: 2 }
 }
+/** Returns the names of all specs in a store, including the unreadable ones. */
+export const specNames = (store: Store): string[] => store.replicas.filter(name => name.startsWith(SPEC_PREFIX))
 export function storedSpecs(store: Store): ReplicaSpec[] {
-  const names = store.replicas.filter(name => name.startsWith(SPEC_PREFIX))
-  return names.flatMap(name => {
+  return specNames(store).flatMap(name => {
     // a replica's configuration (spec) is never rewritten, so it is valid even if the disk has lost later writes
     const spec = store.snapshot(name)?.state as ReplicaSpec | undefined
     return spec === undefined ? [] : [spec]
