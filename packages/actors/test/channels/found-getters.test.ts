@@ -160,6 +160,6 @@ test.each(['wait', 'dropOldest'] as const)(
       await channel.send({ ref })
       const task = sim.go(asksFirst(channel, 'try'), { on: thread(1) })
       expect(await task.done).toBe(task.id)
-      expect(chanOf(channel).home === undefined).toBe(overflow !== 'wait') // without a ring, the home has moved
+      expect(chanOf(channel).home).toBeUndefined()
     }),
 )

@@ -61,6 +61,17 @@ describe('a ring stays open while its home moves', () => {
     }),
   )
 
+  test('a home that has moved opens a new ring once it has received a large value', () =>
+    onRings(async cores => {
+      const ends = everywhere<string>(cores, 8)
+      ;(await beginMove(cores, ends, 0, 1))()
+      await cores.sim.sleep(10)
+      for (const value of [LARGE, 'small']) await ends[1]!.send(value)
+      await ends[1]!.receive()
+      await cores.sim.sleep(10)
+      expect(ends[2]!.tryReceive()).toEqual({ value: 'small' })
+    }))
+
   test('a channel outlives the worker that made it, if several threads poll it', () =>
     onRings(async cores => {
       cores.sim.on('threadLost', () => {})
@@ -134,6 +145,55 @@ describe('the home of a ring follows its present users', () => {
       expect(homeOf(ends)).toBe(0)
     }),
   )
+
+  test("the home goes to a pool's feeder that has sent all jobs before the workers start", () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 200, 1)
+      for (const n of upTo(200)) await ends[0]!.send(n)
+      for (const n of upTo(20)) await ends[1 + (n % 2)]!.receive()
+      await cores.sim.sleep(10)
+      expect(homeOf(ends)).toBe(0)
+    }))
+
+  test('the home does not go to the sender when one receiver follows another', () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 8)
+      await pass(cores, ends[1]!, [ends[2]!], 1)
+      await pass(cores, ends[1]!, [ends[0]!], 200)
+      expect(homeOf(ends)).toBe(0)
+    }))
+
+  test('the home leaves a worker for a receiver whose waits all expire', () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 8, 1)
+      for (const _ of upTo(20)) await expect(ends[2]!.receive({ deadline: 5 })).rejects.toThrow(/no value/)
+      expect(homeOf(ends)).toBe(2)
+    }))
+
+  test('the home stays with a large backlog, and goes to the only receiver once that has shrunk', () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 5_000)
+      for (const n of upTo(5_000)) await ends[0]!.send(n)
+      const homes: number[] = []
+      for (const count of [800, 200]) {
+        await cores.sim.sleep(2_000)
+        for (const _ of upTo(count)) await ends[1]!.receive()
+        await cores.sim.sleep(10)
+        homes.push(homeOf(ends))
+      }
+      expect(homes).toEqual([0, 1])
+    }))
+
+  test("a thread that has polled the main thread's channel finds a large value at its first try", () =>
+    onRings(async cores => {
+      const ends = everywhere<string>(cores, 8)
+      await cores.sim.sleep(10)
+      ends[1]!.tryReceive()
+      await cores.sim.sleep(10)
+      for (const value of ['small', LARGE]) await ends[0]!.send(value)
+      await cores.sim.sleep(10)
+      expect(upTo(3).map(() => ends[1]!.tryReceive()?.value?.length)).toEqual([5, LARGE.length, undefined])
+    }))
 })
 
 test('receivers fail if the loss of the former home has cut off the only sender', () =>

@@ -18,7 +18,7 @@
 const RECEIVES_BEFORE_MOVE = 16
 const SENDS_BEFORE_MOVE = 64
 /** The number of changes of the receiving thread after which a channel counts as having several receivers. */
-const MIN_RECEIVER_CHANGES = 8
+export const MIN_RECEIVER_CHANGES = 8
 /** Each time a channel moves to another thread, the traffic needed for its next move doubles, at most this often. */
 const MAX_DOUBLINGS = 10
 /**
@@ -36,7 +36,8 @@ export const sendsBeforeMove = (moves: number): number => SENDS_BEFORE_MOVE << M
 
 export class HomePlacement {
   readonly moves: number
-  readonly #since: number
+  /** The end of the minimum stay, before which no thread gets the home by asking for it. */
+  readonly staysUntil: number
   /**
    * The threads whose operations may still be on their way through a thread that held the channel before. The channel
    * does not move again while there are any.
@@ -56,7 +57,7 @@ export class HomePlacement {
 
   constructor(moves: number, now: number, unsettled: Set<number>) {
     this.moves = moves
-    this.#since = now
+    this.staysUntil = now + (MIN_STAY_MS << Math.min(moves, MAX_STAY_DOUBLINGS))
     this.unsettled = unsettled
   }
 
@@ -103,7 +104,7 @@ export class HomePlacement {
     this.#localSends = localSends
     if (receivesHere && this.#receives > 0) this.#changeReceiver(-1)
     if (sendsHere) this.#sends = 0
-    if (this.#pollingThread >= 0 && now - this.#since >= MIN_STAY_MS << Math.min(this.moves, MAX_STAY_DOUBLINGS)) {
+    if (this.#pollingThread >= 0 && now >= this.staysUntil) {
       const to = this.#pollingThread
       this.#pollingThread = -1
       return to

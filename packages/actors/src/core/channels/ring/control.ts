@@ -39,6 +39,7 @@ export class RingControl {
   #isWanted = false
   #delayMs = 0
   #timer: Alarm | undefined = undefined
+  #stayTimer: Alarm | undefined = undefined
   /** How many values must leave the buffer before the rest fit into a ring. */
   #misfits = 0
   #localValuesToSeal = FIRST_LOCAL_VALUES
@@ -83,7 +84,7 @@ export class RingControl {
     this.#home.ringControl = undefined
     this.#endWait()
     this.#closeIfPending()
-    if (this.#timer !== undefined) this.#home.core.timers.clear(this.#timer)
+    for (const timer of [this.#timer, this.#stayTimer]) if (timer !== undefined) this.#home.core.timers.clear(timer)
   }
 
   #canOpen(): boolean {
@@ -161,6 +162,13 @@ export class RingControl {
 
   // ── moving ──────────────────────────────────────────────────────────────────────────────────────────────────
 
+  /** Waits out the home's minimum stay with a timer, because no further frame may come while the channel has a ring. */
+  considerMoveAfterStay(): void {
+    const { core, peers } = this.#home
+    const { staysUntil } = peers!.placement
+    if (core.platform.now() >= staysUntil) peers!.considerMove()
+    else core.timers.set((this.#stayTimer ??= new Alarm(() => this.considerMoveAfterStay())), staysUntil)
+  }
   /** False if the channel has a ring that `thread` has never used, or whose port serves waiters of other threads. */
   canMoveTo(thread: number): boolean {
     const { chan, peers } = this.#home

@@ -10,8 +10,6 @@ import { RECEIVERS, SENDERS } from './seats.ts'
 const BURST_FACTOR = 16
 /** A thread that has received this many of its own values in a row would be faster with the home, and without a ring. */
 const MIN_OWN_VALUES = 256
-/** A thread counts as a receiver while it waits, and until this many further values have been received. */
-const RECENT_VALUES = 256
 
 /** True if this thread is the only receiver. The main thread is never lost, and keeps a channel that has had several. */
 export function belongsToReceiver({ ring, seats }: RingHold, { epoch, homeThread }: ChannelEntry): boolean {
@@ -22,10 +20,14 @@ export function belongsToReceiver({ ring, seats }: RingHold, { epoch, homeThread
   return homeThread !== 0 && ring.receivedInARow >= BURST_FACTOR * needed && !seats.all.some(isRival)
 }
 
+/** True if this thread alone has tried to receive, and has waited so many times, as it does on a quiet channel. */
+export function belongsToWaiter({ seats }: RingHold, { epoch, homeThread }: ChannelEntry, waits: number): boolean {
+  return homeThread !== 0 && waits >= receivesBeforeMove(epoch % PRODUCED_EPOCH) && !seats.haveOthersTried(RECEIVERS)
+}
+
 /** True if this thread is the only sender, and several receive. The loss of a receiver then spares the channel. */
 export function belongsToSender({ ring, seats }: RingHold, { epoch, homeThread }: ChannelEntry): boolean {
-  const hasOutlastedOthers =
-    homeThread !== 0 && ring.sentInARow >= BURST_FACTOR * sendsBeforeMove(epoch % PRODUCED_EPOCH)
-  if (!hasOutlastedOthers && seats.haveOthersTried(SENDERS)) return false
-  return seats.receiversSince(ring.received - RECENT_VALUES) > 1
+  const needed = sendsBeforeMove(epoch % PRODUCED_EPOCH)
+  if (ring.sentInARow < needed || !(seats.haveReceiversAlternated || seats.parkedThreads(RECEIVERS) > 1)) return false
+  return !seats.haveOthersTried(SENDERS) || (homeThread !== 0 && ring.sentInARow >= BURST_FACTOR * needed)
 }

@@ -13,6 +13,7 @@ import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
 import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
 import { DRAINED, NOTHING } from '../home.ts'
+import { MAX_VALUES_TO_MOVE } from '../moves/placement.ts'
 import type { Proxy } from '../remote/proxy.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
 import type { ChannelThread } from '../thread.ts'
@@ -20,7 +21,7 @@ import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALU
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
 import { log2 } from './arena.ts'
 import type { Scratch } from './encoding.ts'
-import { belongsToReceiver, belongsToSender } from './placement.ts'
+import { belongsToReceiver, belongsToSender, belongsToWaiter } from './placement.ts'
 import type { Ring, RingOutcome, Takers } from './ring.ts'
 import type { RingHold, Rings } from './rings.ts'
 import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './seats.ts'
@@ -41,8 +42,7 @@ const CLAIM_RETRY_MS = 1
 /** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
 const MIN_RECEIVED_IN_A_ROW = 16
 const SENDS_PER_PLACEMENT_CHECK = 64
-/** The seat shows only some receives, because senders read its cache line. */
-const RECEIVES_PER_NOTE = 8
+const WAITS_PER_PLACEMENT_CHECK = 16
 
 /** Why a queue's waiters were not all served. 'behind': there is a senior waiter, or no value or slot. */
 type Obstacle = 'none' | 'behind' | 'claimed'
@@ -88,7 +88,7 @@ export class Port {
   /** The binary logarithm of the values received in a row, when placement was last checked. */
   #checkedDoublings = 0
   #sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
-  #receivesUntilNote = 1
+  #receiveWaits = 0
   #skippedPolls = 0
   #nextSkippedPolls = 1
   #isOwing = false
@@ -174,7 +174,13 @@ export class Port {
   #checkSenderPlacement(): void {
     const { proxy } = this.#chan
     this.#sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
-    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) proxy.requestHome()
+    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) this.#requestHome(proxy)
+  }
+  /** Returns false if the home stays for its backlog, as it does without a ring. Those values then outlive this thread. */
+  #requestHome(proxy: Proxy): boolean {
+    if (this.ring.count > MAX_VALUES_TO_MOVE) return false
+    proxy.requestHome()
+    return true
   }
 
   /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. */
@@ -186,7 +192,7 @@ export class Port {
     const outcome = this.ring.pop(scratch, reserved)
     if (outcome === 'sealed') this.#chan.leaveRing()
     if (outcome !== 'ok') return outcome === 'closed' ? DRAINED : NOTHING
-    this.#countReceive()
+    if (this.ring.receivedInARow === 1) this.#noteReceiver()
     let value = scratch.borrow(this.#core)
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)
@@ -194,15 +200,25 @@ export class Port {
     if (this.ring.receivedInARow % MIN_RECEIVED_IN_A_ROW === 0) this.#checkPlacement()
     return value
   }
-  #countReceive(): void {
-    if (--this.#receivesUntilNote > 0) return
-    this.#receivesUntilNote = RECEIVES_PER_NOTE
-    this.#seats.noteReceive(this.ring.received)
+  /** Once several threads receive, the senders check placement, because they may have sent all their values already. */
+  #noteReceiver(): void {
+    const seats = this.#seats
+    if (!seats.noteReceiver()) return
+    for (const seat of seats.all) {
+      if (seat === seats.own) this.#checkSenderPlacement()
+      else if (seats.hasTried(seat, SENDERS)) this.#post(seats.threadIn(seat), false)
+    }
   }
-  /** A thread that polls gets the home, so that the loss of another worker spares the channel. The main thread is never lost. */
+  #noteReceiveWait(): void {
+    const { proxy } = this.#chan
+    this.#noteReceiver()
+    if (proxy === undefined || ++this.#receiveWaits % WAITS_PER_PLACEMENT_CHECK !== 0) return
+    if (belongsToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHome(proxy)
+  }
+  /** A thread that polls gets the home. Its tries then stay exact if the ring is sealed, and outlive other workers. */
   #notePoll(proxy: Proxy): void {
     proxy.slots.findGauge()?.notePollingPeer()
-    if (proxy.entry.homeThread !== 0) proxy.requestHome()
+    this.#requestHome(proxy)
   }
   /**
    * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several
@@ -225,7 +241,7 @@ export class Port {
     if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
     this.#checkedDoublings = log2(receivedInARow)
     if (home !== undefined) return home.ringControl!.noteLocalUse(ownInARow)
-    if (belongsToReceiver(this.hold, proxy!.entry)) proxy!.requestHome()
+    if (belongsToReceiver(this.hold, proxy!.entry) && !this.#requestHome(proxy!)) this.#checkedDoublings = 0
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
@@ -301,6 +317,7 @@ export class Port {
   enter(waiter: Waiter, sends: boolean): void {
     this.add(waiter, sends, this.#core.platform.now())
     if (sends) this.#isFeeding = false
+    else this.#noteReceiveWait()
     this.#settle(sends ? this.#senders : this.#receivers)
   }
   /** Queues a waiter without trying to serve it. */
@@ -388,7 +405,7 @@ export class Port {
     this.#taking = waiter
     this.#seats.addTakers(-1)
     const outcome = this.ring.pop(scratch, 0)
-    if (outcome === 'ok') this.#countReceive()
+    if (outcome === 'ok' && this.ring.receivedInARow === 1) this.#noteReceiver()
     const isComplete = this.#endClaim(queue, waiter, outcome)
     this.#taking = undefined
     if (!isComplete) this.#seats.addTakers(1)
@@ -495,6 +512,7 @@ export class Port {
     if (this.ring.state === 'sealed') return this.#chan.leaveRing()
     this.#answer(this.#senders, isBurst)
     this.#answer(this.#receivers, isBurst)
+    if (this.#senders.hasTried) this.#checkSenderPlacement()
   }
   #answer(queue: PortQueue, isBurst: boolean): void {
     const { first, side } = queue

@@ -5,6 +5,7 @@
 // - A thread parks, and then checks the ring. Its partner changes the ring, and then checks the seats. All these accesses
 //   are atomic, so at least one of the two sees the other.
 // - A terminated thread can leave its seat in any state. So the end of a thread seals all rings (rings.ts).
+import { MIN_RECEIVER_CHANGES } from '../moves/placement.ts'
 import type { Arena } from './arena.ts'
 
 export type Side = typeof RECEIVERS | typeof SENDERS
@@ -25,6 +26,9 @@ const RING_ID = 5
 const MAX_SEATS = 6
 /** The thread that will empty the ring: the channel's home, or the thread to which the home is moving. */
 const HOME = 7
+/** The seat that has last received or begun to wait, and how often that has changed since the home last moved. */
+const LAST_RECEIVER = 8
+const RECEIVER_CHANGES = 9
 const HEADER_WORDS = 16
 
 // The words of a seat.
@@ -40,8 +44,6 @@ const WOKEN_AT = 10
 const HAS_TRIED = 12
 /** The number of waiting receivers. It drops before one of them takes its value. */
 const TAKERS = 14
-/** About how many values had been received from the ring when the thread last got one, or 0 if it has got none. */
-const RECEIVED_AT = 15
 const SEAT_WORDS = 16
 
 // The states of one side of a seat. A thread that naps has a timer, so its wake-up can be put off.
@@ -104,6 +106,7 @@ export class Seats {
   }
   set home(thread: number) {
     Atomics.store(this.#words, this.#at + HOME, thread)
+    Atomics.store(this.#words, this.#at + RECEIVER_CHANGES, 0)
   }
 
   // ── who has a seat ──────────────────────────────────────────────────────────────────────────────────────────
@@ -157,13 +160,15 @@ export class Seats {
     return this.all.some(seat => seat !== this.own && this.hasTried(seat, side))
   }
 
-  noteReceive(received: number): void {
-    Atomics.store(this.#words, this.own + RECEIVED_AT, received)
+  /** Notes that this thread receives. Returns true if that is what makes `haveReceiversAlternated` true. */
+  noteReceiver(): boolean {
+    // The count stops there, because all threads read this cache line.
+    if (this.haveReceiversAlternated) return false
+    if (Atomics.exchange(this.#words, this.#at + LAST_RECEIVER, this.own) === this.own) return false
+    return Atomics.add(this.#words, this.#at + RECEIVER_CHANGES, 1) === MIN_RECEIVER_CHANGES - 1
   }
-  /** Counts the threads that wait for a value, or have got one since `received` values had been received. */
-  receiversSince(received: number): number {
-    const hasReceived = (seat: number): boolean => Atomics.load(this.#words, seat + RECEIVED_AT) > Math.max(0, received)
-    return this.all.filter(seat => this.isParked(seat, RECEIVERS) || hasReceived(seat)).length
+  get haveReceiversAlternated(): boolean {
+    return Atomics.load(this.#words, this.#at + RECEIVER_CHANGES) >= MIN_RECEIVER_CHANGES
   }
 
   // ── this thread's waiters ───────────────────────────────────────────────────────────────────────────────────
