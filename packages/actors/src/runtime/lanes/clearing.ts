@@ -43,6 +43,7 @@ export function clearLane(
   const reader = new LaneReader(memory, from, gone)
   while (!reader.read(report, EVERYTHING));
   Atomics.store(header, CLEARED, incarnation)
+  threadTable.notifyFirst() // it may now vacate the slot
   return reader
 }
 

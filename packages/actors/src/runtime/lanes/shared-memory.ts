@@ -127,12 +127,14 @@ export class SharedMemory {
   /**
    * Frees a dead thread's share of the shared memory. Returns false while another thread has yet to drain its queue to
    * it (`Lanes.reclaim`). The thread must have exited, or it could write into the queues of its replacement.
+   * `isUnused` is true for a thread that has not started and has been sent nothing, so that it has nothing to drain.
    */
-  vacate(slot: number): boolean {
+  vacate(slot: number, isUnused?: (thread: number) => boolean): boolean {
     const { threadTable } = this
     const others = [...Array(this.slots).keys()].filter(other => other !== slot)
     const isCleared = (other: number): boolean =>
       threadTable.stateIn(other) === 'empty' ||
+      isUnused?.(threadTable.incarnationIn(other)) === true ||
       Atomics.load(this.#header(other, slot), CLEARED) === threadTable.incarnationIn(slot) + 1
     if (!others.every(isCleared)) return false
     // Discard the frames that the thread wrote after its loss was noticed.

@@ -76,6 +76,8 @@ export class HostThreads implements LogicalThreads {
   readonly #living = new Map<number, LogicalThread>()
   /** The cause of each lost thread, kept until `reasonOf` takes it. */
   readonly #reasons = new Map<number, unknown>()
+  /** The lost and ended threads that may still occupy their slots. */
+  readonly #toVacate = new Set<number>()
   readonly #reports: BlockedReports
   readonly #maxIncarnations: number
   #closing = false
@@ -84,7 +86,7 @@ export class HostThreads implements LogicalThreads {
     const { memory, events } = deps
     this.#deps = deps
     this.#maxIncarnations = incarnationLimit(deps.task.parts.node)
-    this.#pool = new ThreadPool(deps.pool)
+    this.#pool = new ThreadPool(deps.pool, () => this.#vacateSlots())
     this.#reports = new BlockedReports(memory.threadTable, events)
     for (let thread = 1; thread <= deps.pool.count; thread++) {
       this.#logicalThreads.push(new LogicalThread())
@@ -167,6 +169,7 @@ export class HostThreads implements LogicalThreads {
       if (next !== undefined && threadTable.entered(next.thread) && !threadTable.gone(next.thread))
         next.started(next.thread)
     }
+    this.#vacateSlots()
   }
 
   /** Stops replacing lost threads, and fails pending upgrades. */
@@ -269,9 +272,29 @@ export class HostThreads implements LogicalThreads {
 
   async #end(thread: number): Promise<void> {
     const worker = this.#workerOf(thread)
+    this.#toVacate.add(thread)
     if (this.#hasEnded(thread)) await this.#pool.waitForTasks(LOG_FLUSH_TIMEOUT_MS, other => other === thread)
     this.#pool.stop(thread)
     if (!(await this.#pool.waitForExit(worker))) this.#deps.events.stuck(thread)
+  }
+
+  /**
+   * Vacates the slots of dead threads, which also frees their ring memory (core/channels/ring/arena.ts). It needs no
+   * timer: it runs again when a worker exits, a lane is cleared or a vault is emptied.
+   */
+  #vacateSlots(): void {
+    if (this.#closing) return
+    const { memory } = this.#deps
+    const { threadTable } = memory
+    const isUnused = (thread: number): boolean => this.#dormant.has(thread) && !threadTable.isDemanded(thread)
+    for (const thread of this.#toVacate) {
+      const slot = threadTable.slotOf(thread)
+      const isVacated = threadTable.incarnationIn(slot) !== thread || threadTable.stateIn(slot) === 'empty'
+      if (isVacated || (this.#canVacate(thread) && memory.vacate(slot, isUnused))) this.#toVacate.delete(thread)
+    }
+  }
+  #canVacate(thread: number): boolean {
+    return this.#pool.exited(this.#workerOf(thread)) && !this.#hasVault(thread)
   }
 
   /** True if the thread has ended in order. Its worker may still be flushing its loggers. */
@@ -312,7 +335,7 @@ export class HostThreads implements LogicalThreads {
     this.#startDormant(this.#dormantForActors) // The replacement waits for a report from each thread.
   }
   #findSlot(): number | undefined {
-    return this.#deps.memory.findSlot(old => this.#pool.exited(this.#workerOf(old)) && !this.#hasVault(old))
+    return this.#deps.memory.findSlot(old => this.#canVacate(old))
   }
 
   #giveUpReplacing(logicalThread: LogicalThread, why: string | undefined): void {

@@ -79,10 +79,13 @@ export class ThreadPool {
   readonly #running = new Map<number, Running>()
   /** Workers that have not exited, by Node's `threadId`, each with a promise of its exit. */
   readonly #workers = new Map<number, { readonly worker: Worker; readonly exit: Promise<void> }>()
+  readonly #onExit: () => void
   #ending = false
 
-  constructor(options: ThreadPoolOptions) {
+  /** `onExit` is called after each worker's exit, however late that is. */
+  constructor(options: ThreadPoolOptions, onExit: () => void) {
     this.#options = options
+    this.#onExit = onExit
   }
 
   /** Starts a worker thread for actors. `lost` is called, always asynchronously, if the thread ends unexpectedly. */
@@ -116,7 +119,10 @@ export class ThreadPool {
       host.onParked = done
     })
     this.#workers.set(id, { worker, exit })
-    void exit.then(() => this.#workers.delete(id))
+    void exit.then(() => {
+      this.#workers.delete(id)
+      this.#onExit()
+    })
   }
 
   /** Terminates a thread, even in the middle of its work. */
