@@ -201,6 +201,29 @@ test('who has something under way to the home that has come hears of it when the
   expect(broken).toBeGreaterThan(0)
 })
 
+test('an end fails with ThreadLost if it names its own thread as the home of a forgotten channel', () =>
+  onCores(async cores => {
+    const lost = { code: 'thread-lost' }
+    const first = cores.channel<number>(1, { capacity: 4 })
+    const [end, other] = [cores.give(first, 0), cores.give(first, 2)]
+    await cores.sim.sleep(10)
+    // Thread 2 cannot confirm the move, so the loss of thread 1 breaks the home.
+    const release = cores.hold(2, 1)
+    await cores.call(end)
+    await cores.sim.sleep(10)
+    cores.sim.loseThread(1)
+    release()
+    await cores.sim.sleep(50)
+    expect(cores.entries(0)).toEqual([])
+    const returned = cores.give(other, 0)
+    await expect(returned.receive()).rejects.toMatchObject(lost)
+    await expect(returned.send(1)).rejects.toMatchObject(lost)
+    await expect(cores.give(returned, 0).receive()).rejects.toMatchObject(lost)
+    await expect(cores.give(returned, 2).receive()).rejects.toMatchObject(lost)
+    await cores.sim.sleep(50)
+    expect([0, 2].flatMap(thread => cores.entries(thread)).map(({ pins }) => pins)).toEqual([0, 0])
+  }))
+
 describe.each([0, 4])("a retiring thread's home with capacity %i", capacity => {
   test.each(['a send', 'an end'])('the home survives %s that reaches the successor ahead of it', first =>
     onCores(async cores => {
