@@ -2,7 +2,7 @@
 // go or take odd things along, closes that are not known everywhere, what is under way through a thread that is lost.
 import { after, type Receiver, select } from '@troupe/actors'
 import { afterEach, describe, expect, test } from 'vitest'
-import { leaveChannels } from '../../src/core/channels/moves/relocation.ts'
+import { announceHomes, leaveChannels } from '../../src/core/channels/moves/relocation.ts'
 import { atHomes, chanOf, type Cores, onCores } from './cores.ts'
 import { before, cannotUnpack, Price, reset } from './price.ts'
 
@@ -233,6 +233,7 @@ describe.each([0, 4])("a retiring thread's home with capacity %i", capacity => {
       const move = channels.move.bind(channels)
       const releases: (() => void)[] = []
       channels.move = (...args) => (releases.push(cores.hold(1, 2)), move(...args))
+      await Promise.all([announceHomes(channels, 2), cores.sim.sleep(10)])
       while (releases.length === 0) await Promise.all([leaveChannels(channels, 2), cores.sim.sleep(10)])
       const sent = (first === 'a send' ? end : cores.give(end, 2)).send(7)
       await cores.sim.sleep(10)

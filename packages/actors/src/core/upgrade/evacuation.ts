@@ -11,7 +11,7 @@
 //   So is a service on another thread that has goroutines here, as it must start those again.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
 import type { Cell } from '../turns/cell.ts'
-import { leaveChannels } from '../channels/moves/relocation.ts'
+import { announceHomes, leaveChannels } from '../channels/moves/relocation.ts'
 import { CLOSE_GRACE_MS, rejectAsks } from '../supervision/shutdown.ts'
 import { ActorStopped, SystemClosed, UpgradeFailed } from '../errors.ts'
 import { familyOf, isFamilyMember } from './family.ts'
@@ -238,6 +238,8 @@ async function release(core: UpgradeThread): Promise<boolean> {
   await groups.end()
   const resources = resourcesOf(core)
   if (!resources.isEmpty) await resources.release(RESOURCE_CLOSE_TIMEOUT_MS)
+  if (isQuiet(core)) await announceHomes(channels, platform.current(platform.thread))
+  // An actor can arrive during each wait.
   return isQuiet(core) && (await leaveChannels(channels, platform.current(platform.thread))) && isQuiet(core)
 }
 
