@@ -8,6 +8,7 @@ import {
   type Receiver,
   type Sender,
   type Task,
+  thread,
 } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { describe, expect, test, vi } from 'vitest'
@@ -116,6 +117,26 @@ describe.each(range(Math.ceil(Number(process.env['SEEDS'] ?? 50) / 10)))('drain(
       await jobs.send(0)
       await a.sleep(100)
       expect(done).toEqual([0])
+    }))
+
+  test('keeps an end usable that reaches the node while its home is on the way to another', () =>
+    simulateNodes(seed, async cluster => {
+      done = []
+      const [a, b] = [cluster.system('a'), cluster.system('b')]
+      const ref = await b.spawn(queue, 'channel', { on: thread(0) })
+      await ref.move(node('a'))
+      await ref.ask.add(0)
+      const { vacate } = Channels.prototype
+      let sent: Promise<void> | undefined
+      // The request for the end leaves just ahead of the home.
+      using _ = vi.spyOn(Channels.prototype, 'vacate').mockImplementation(function (this: Channels, ...args) {
+        if (args[2] === this.core.platform.thread) sent ??= ref.ask.sender().then(jobs => jobs.send(1))
+        return vacate.apply(this, args)
+      })
+      await b.drain()
+      await sent
+      await a.sleep(100)
+      expect(done).toEqual([0, 1])
     }))
 
   test('keeps and lists a channel that all other nodes refuse', () =>
