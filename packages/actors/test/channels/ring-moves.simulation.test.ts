@@ -155,6 +155,34 @@ describe('the home of a ring follows its present users', () => {
       expect(homeOf(ends)).toBe(0)
     }))
 
+  test('the home does not go to a sender that builds a backlog for slow workers', () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 5_000)
+      await cores.sim.sleep(10)
+      for (const n of upTo(1_000)) {
+        // Each worker takes one job, and is then busy with it.
+        if (n === 0) for (const thread of [0, 2]) void ends[thread]!.receive()
+        await ends[1]!.send(n)
+      }
+      await cores.sim.sleep(10)
+      expect(homeOf(ends)).toBe(0)
+    }))
+
+  test('the home stays if a large backlog has built up since a thread asked for it', () =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, 5_000)
+      for (const n of upTo(4_110)) await ends[0]!.send(n)
+      await cores.sim.sleep(100)
+      for (const _ of upTo(20)) await ends[0]!.receive()
+      await ends[1]!.receive()
+      const release = cores.hold(1, 0)
+      ends[1]!.tryReceive()
+      for (const n of upTo(20)) await ends[0]!.send(n)
+      release()
+      await cores.sim.sleep(100)
+      expect(homeOf(ends)).toBe(0)
+    }))
+
   test('the home does not go to the sender when one receiver follows another', () =>
     onRings(async cores => {
       const ends = everywhere<number>(cores, 8)

@@ -14,6 +14,7 @@ import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { Alarm } from '../../timers.ts'
 import type { Chan } from '../channel.ts'
 import type { Home } from '../home.ts'
+import { MAX_VALUES_TO_MOVE } from '../moves/placement.ts'
 import { encoded } from '../packed-value.ts'
 import { Carrier, retain } from '../value.ts'
 import type { Wait, WaitQueue } from '../waiter.ts'
@@ -169,10 +170,12 @@ export class RingControl {
     if (core.platform.now() >= staysUntil) peers!.considerMove()
     else core.timers.set((this.#stayTimer ??= new Alarm(() => this.considerMoveAfterStay())), staysUntil)
   }
-  /** False if the channel has a ring that `thread` has never used, or whose port serves waiters of other threads. */
+  /** False if the channel's ring has a large backlog, has never been used by `thread`, or serves other threads' waiters. */
   canMoveTo(thread: number): boolean {
     const { chan, peers } = this.#home
-    return chan.port === undefined || (peers!.waiters.isEmpty && chan.port.hold.seats.threads.includes(thread))
+    if (chan.port === undefined) return true
+    const { ring, seats } = chan.port.hold
+    return ring.count <= MAX_VALUES_TO_MOVE && peers!.waiters.isEmpty && seats.threads.includes(thread)
   }
   /** Makes `thread` the home of the ring, if there is one. This thread goes on using it as a peer. */
   handOver(thread: number): RingLocation | undefined {

@@ -28,6 +28,6 @@ export function belongsToWaiter({ seats }: RingHold, { epoch, homeThread }: Chan
 /** True if this thread is the only sender, and several receive. The loss of a receiver then spares the channel. */
 export function belongsToSender({ ring, seats }: RingHold, { epoch, homeThread }: ChannelEntry): boolean {
   const needed = sendsBeforeMove(epoch % PRODUCED_EPOCH)
-  if (ring.sentInARow < needed || !(seats.haveReceiversAlternated || seats.parkedThreads(RECEIVERS) > 1)) return false
+  if (ring.sentInARow < needed || !seats.haveReceiversAlternated) return false
   return !seats.haveOthersTried(SENDERS) || (homeThread !== 0 && ring.sentInARow >= BURST_FACTOR * needed)
 }
