@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
-import { allocate, claim, free, release, sliceBytes, temporary } from './buffers.ts'
+import type * as Buffers from './buffers.ts'
+
+// Unit tests share their modules, and another file may still hold a slab. So these tests load their own copy.
+const OWN_COPY = new URL('./buffers.ts?own', import.meta.url).href
+const { allocate, claim, free, release, sliceBytes, temporary } = (await import(OWN_COPY)) as typeof Buffers
 
 const SIZE = 100_000
 
