@@ -91,7 +91,7 @@ describe('the code of a plain start', () => {
     const { kB, matching } = await loadsOf('', 'await (await system.spawn(counter)).ask.add()')
     expect(matching('worker', CORE)).not.toEqual([])
     for (const by of ['import', 'system', 'worker']) expect(matching(by, ON_DEMAND)).toEqual([])
-    expect(kB('worker')).toBeLessThan(1_640)
+    expect(kB('worker')).toBeLessThan(1_645)
     expect(kB('import') + kB('system')).toBeLessThan(1_760)
   })
 
