@@ -165,7 +165,7 @@ onBoth((the, threads) => {
     const ref = await system.spawn(gated)
     const controller = new AbortController()
     const reply = thrown(ref.with({ signal: controller.signal }).ask.hold('first'))
-    await ref.ask.log()
+    await expect.poll(() => ref.ask.log()).toContain('+first')
     controller.abort(new Error('enough'))
     const error = await reply
     expect(error).toBeInstanceOf(Aborted)
@@ -266,7 +266,7 @@ onBoth((the, threads) => {
     const ref = await each.system.spawn(gated, undefined, { on: thread(threads) })
     const opener = await each.system.spawn(gated, undefined, { on: thread(threads) })
     const current = ref.ask.hold('current')
-    await ref.ask.log()
+    await expect.poll(() => ref.ask.log()).toContain('+current')
     const waiting = thrown(ref.ask.note('waiting'))
     ref.tell.note('told')
     const stopped = ref.stop()
