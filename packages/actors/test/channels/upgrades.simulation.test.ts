@@ -11,7 +11,7 @@ const UNRELATED_MODULE = new URL('../fixtures/upgrade/counter-2.ts', import.meta
 let sleep: (ms: number) => Promise<void>
 export const owner = behavior(import.meta, {
   name: 'owner',
-  state: () => ({}) as { own?: Channel<number> },
+  state: (): { own?: Channel<number> } => ({}),
   handlers: { open: ctx => (ctx.state.own = ctx.channel<number>({ capacity: 4 })) },
 })
 export const relay = behavior(import.meta, {
