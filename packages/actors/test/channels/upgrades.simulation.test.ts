@@ -6,6 +6,8 @@ import { upTo } from './ring-cores.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 100)
 const FIRST_SEED = Number(process.env['FIRST_SEED'] ?? 1)
+/** In seeds 38 and 86, an actor arrives while the retiring thread announces its homes. */
+const seeds = [...new Set([...upTo(SEEDS).map(n => FIRST_SEED + n), 38, 86])]
 const UNRELATED_MODULE = new URL('../fixtures/upgrade/counter-2.ts', import.meta.url)
 
 let sleep: (ms: number) => Promise<void>
@@ -23,7 +25,7 @@ export const relay = behavior(import.meta, {
   },
 })
 
-test.each(upTo(SEEDS).map(n => FIRST_SEED + n))('ends work after a move onto a retiring thread, seed %i', seed =>
+test.each(seeds)('ends work after a move onto a retiring thread, seed %i', seed =>
   simulate(
     seed,
     async sim => {
