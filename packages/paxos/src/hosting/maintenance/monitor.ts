@@ -62,13 +62,8 @@ const REPAIR_TASK = 'repair the replicas of this node'
 
 /** Runs one round, and returns the ms until the next. */
 export async function monitorReplicas(ctx: Monitor, state: MonitorState): Promise<number> {
-  const census = await Census.take(ctx, ctx.signal)
+  const census = await takeConfirmedCensus(ctx, state)
   const asOfDamage = census.disks.answers.get(localNode(ctx))?.damageCount ?? 0
-  if (state.isCaughtUp)
-    await census.recount(
-      census.groups.filter(isUnsettled).map(({ name }) => name),
-      CONFIRMATION_MS,
-    )
   await recordFindings(census, localNode(ctx), asOfDamage)
   await unlistIfUnused(census, localNode(ctx))
   report(ctx, state, census)
@@ -89,6 +84,18 @@ export async function refreshHealth(by: By, { answered }: Census): Promise<void>
   await Promise.allSettled(answered.map(async node => (await findSleepingKeys(by, node))?.tell.repair()))
 }
 
+/**
+ * A confirmation or a stalled node makes a census last seconds. Nodes that restart in turn meanwhile would all count as
+ * absent at once, so such a census is taken again. Once is the limit, or a node that keeps crashing would stop all reports.
+ */
+async function takeConfirmedCensus(ctx: Monitor, state: MonitorState): Promise<Census> {
+  const census = await Census.take(ctx, ctx.signal)
+  const unsettled = census.groups.filter(isUnsettled).map(({ name }) => name)
+  if (state.isCaughtUp) await census.recount(unsettled, CONFIRMATION_MS)
+  const missesNodes = census.silent.size > 0 || missingDisks(census).length > 0
+  return state.isOutdated && missesNodes ? await Census.take(ctx, ctx.signal) : census
+}
+const missingDisks = ({ disks }: Census): string[] => disks.list.nodes.filter(name => !disks.answers.has(name))
 const isUnsettled = ({ voters, spares }: GroupSafety): boolean =>
   spares.length > 0 || voters.some(({ state }) => state === 'behind')
 const isBehindOn = ({ voters }: GroupSafety, node: string): boolean =>
@@ -126,7 +133,8 @@ async function unlistIfUnused({ all, disks, silent }: Census, node: string): Pro
   await disks.publish(disks.answers.get(node)?.list ?? disks.list)
 }
 
-function report(ctx: Monitor, state: MonitorState, { groups, retired, disks, silent }: Census): void {
+function report(ctx: Monitor, state: MonitorState, census: Census): void {
+  const { groups, retired, disks, silent } = census
   const node = localNode(ctx)
   const degraded = groups.filter(isUnderReplicated).toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const stopped = degraded.filter(refusesCalls)
@@ -138,7 +146,7 @@ function report(ctx: Monitor, state: MonitorState, { groups, retired, disks, sil
   state.isCaughtUp = isComplete || (state.isCaughtUp && disks.answers.get(node)?.lostUpTo === undefined)
   // a node whose loss was accepted is no longer listed, but stays a voter until it is decommissioned
   const absent = degraded.flatMap(({ voters }) => voters.filter(isAbsent).map(voter => voter.node))
-  const missing = new Set([...disks.list.nodes.filter(name => !disks.answers.has(name)), ...absent])
+  const missing = new Set([...missingDisks(census), ...absent])
   const unrepairable = degraded.filter(group => group.latest.behavior !== undefined && incapableNodes(group).length > 0)
   const unimported = byOwner([...retired, ...unrepairable]).map(some => ({
     group: commonName(some),
