@@ -72,12 +72,14 @@ export class Peers {
   known(member: string): Ref<ReplicaPeer> | undefined {
     return this.#known.get(member)
   }
-  remember(member: string, ref: AnyRef): void {
+  /** Returns true if the ref is new. */
+  remember(member: string, ref: AnyRef): boolean {
     const { id } = ref
-    if (this.#ids.get(member) === id) return
+    if (this.#ids.get(member) === id) return false
     this.#ids.set(member, id)
     this.#known.set(member, ref as unknown as Ref<ReplicaPeer>)
     if (member === this.#leader) this.follow(member)
+    return true
   }
   /** Looks up all known members again, as they may have restarted. */
   refresh(): void {

@@ -134,6 +134,7 @@ export interface ReplicaOptions<Command, Reply> {
   /**
    * For a host of many logs: returns the ms since the host last received a message from a member's host, in any log.
    * With this option, the replica sends heartbeats only after `wanted` or `gone`, or if a request makes no progress.
+   * Call `reconnected` when a member's address changes.
    * @default none: heartbeats run during requests, and for ten election timeouts after them
    */
   readonly silenceOf?: (member: string) => number

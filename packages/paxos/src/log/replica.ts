@@ -19,6 +19,7 @@ import {
   type Alive,
   type ClockReading,
   type Entry,
+  type Heartbeat,
   type LogMessage,
   type Prepare,
   type Promised,
@@ -85,6 +86,8 @@ export class Replica<Command, Reply> {
   #wasLed = false
   /** True if the next heartbeats must make the other replicas leave idle mode, in which heartbeats are rare. */
   #wakesOthers = false
+  /** The heartbeat of the current round. */
+  #heartbeat: Heartbeat | undefined = undefined
   /** The last decided slot when this replica last sent a `fetch` in this round, or -1. Prevents duplicate fetches. */
   #fetched = -1
   /** While true, the replica votes but is no candidate for leader. The code that drives the replica sets it. */
@@ -238,6 +241,16 @@ export class Replica<Command, Reply> {
     this.#outbox.reply(id, { kind: 'read', reply, age: this.#freshness.age(now) })
   }
 
+  /**
+   * Repeats the heartbeat of a running round for a member that has a new address. With `silenceOf`, the round would
+   * otherwise wait seconds for the answer, as that member's host is alive. Returns the effects to carry out.
+   */
+  reconnected(member: string): ReplicaEffect<Command, Reply>[] {
+    const isRunning = this.#quiescence !== undefined && this.#quiescence.until === undefined
+    if (isRunning && this.#heartbeat !== undefined && this.#election.answerOf(member) === undefined)
+      this.#outbox.send(member, this.#heartbeat, true)
+    return this.#outbox.take()
+  }
   /** Takes a snapshot now, if anything has been decided since the last one. Returns the effects to carry out. */
   snapshot(): ReplicaEffect<Command, Reply>[] {
     const effect = this.#learner.compact(1)
@@ -440,11 +453,11 @@ export class Replica<Command, Reply> {
     this.#fetched = -1
     ;[this.#decidedAtLastRound, this.#decidedAtRound] = [this.#decidedAtRound, this.#decided]
     this.#rounds.begin(now)
-    const heartbeat = this.#election.startRound(this.#decided, this.#wakesOthers)
+    this.#heartbeat = this.#election.startRound(this.#decided, this.#wakesOthers)
     this.#wakesOthers = false
     const others = new Set([...this.#learner.state.members.quorums.members, ...(this.#options.contacts ?? [])])
     others.delete(this.#member)
-    for (const other of others) this.#outbox.send(other, heartbeat, true)
+    for (const other of others) this.#outbox.send(other, this.#heartbeat, true)
   }
   /** Leaves idle mode, in which heartbeats are rare for lack of requests, by starting a heartbeat round at once. */
   #wake(now: number): void {

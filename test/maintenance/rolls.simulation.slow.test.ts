@@ -1,0 +1,117 @@
+// A rolling restart that waits for `canStop` holds up no call for long, and raises no alarm.
+import { behavior } from '@troupe/actors'
+import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
+import { replicated } from '@troupe/paxos'
+import { sharded } from '@troupe/ring'
+import { expect, test, vi } from 'vitest'
+import { Random, restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+
+vi.mock(
+  '../../packages/paxos/src/disk/open-store.ts',
+  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
+)
+
+const tally = behavior(import.meta, {
+  name: 'tally',
+  state: () => ({ count: 0 }),
+  handlers: { add: ctx => ++ctx.state.count },
+})
+
+interface Roll {
+  readonly seed: number
+  readonly how: 'kill' | 'leave'
+  readonly disk: 'old' | 'empty'
+  /** The time between one node's start and the question whether the next may stop. */
+  readonly pauseMs: number
+  readonly replicas: number
+  readonly keys: number
+  readonly idleMs: number
+}
+/** The node that calls and watches. It joins after the groups are created, so it has none of their replicas. */
+const OBSERVER = 'z'
+/** An election may take one timeout to start, and another to end. */
+const MAX_CALL_MS = 2_000
+
+function rollOf(seed: number): Roll {
+  const random = new Random(seed)
+  return {
+    seed,
+    how: random.pick(['kill', 'leave'] as const),
+    disk: random.pick(['old', 'old', 'empty'] as const),
+    pauseMs: random.pick([0, 200, 400, 1_000, 2_500]),
+    replicas: random.pick([3, 3, 5]),
+    keys: random.pick([4, 4, 4, 40]),
+    idleMs: random.pick([300, 300, 60_000]),
+  }
+}
+/** Returns a function that adds 1 to each key and to a group without keys. */
+async function openGroups(system: Simulation, { replicas, keys, idleMs }: Roll): Promise<() => Promise<number[]>> {
+  const keyed = await system.spawn(sharded(replicated(tally, { replicas }), { name: 'keys', idle: idleMs, shards: 1 }))
+  const plain = await system.spawn(replicated(tally, { replicas }), undefined, { name: 'plain' })
+  const refs = [plain, ...Array.from({ length: keys }, (_, key) => keyed.at(`k${key}`))]
+  return () => Promise.all(refs.map(ref => ref.ask.add()))
+}
+/** Collects the reports of a lost majority until `signal` aborts. */
+async function watchAlarms(system: Simulation, signal: AbortSignal): Promise<string[]> {
+  const alarms = new Set<string>()
+  for (; !signal.aborted; await system.sleep(20)) {
+    const { withoutMajority, missingNodes } = system.health().replicas!
+    if (withoutMajority > 0) alarms.add(`no majority without ${missingNodes.join(', ')}`)
+  }
+  return [...alarms]
+}
+async function checkRoll(cluster: SimulatedNodes, roll: Roll): Promise<void> {
+  const nodes = [...cluster.names]
+  await (
+    await openGroups(cluster.system('a'), roll)
+  )()
+  const observer = await restart(cluster, OBSERVER)
+  await observer.sleep(6_000)
+  const add = await openGroups(observer, roll)
+  const ended = new AbortController()
+  const alarms = watchAlarms(observer, ended.signal)
+  let [count, slowestMs] = [1, 0]
+  for (const node of [...nodes, ...nodes]) {
+    while (!(await observer.canStop(node)).ok) await observer.sleep(50)
+    if (roll.how === 'leave') await cluster.leave(node)
+    else cluster.system(node).crash()
+    const startedAt = observer.now()
+    expect(new Set(await add())).toEqual(new Set([++count]))
+    slowestMs = Math.max(slowestMs, observer.now() - startedAt)
+    await restart(cluster, node, roll.disk)
+    await observer.sleep(roll.pauseMs)
+  }
+  await observer.sleep(8_000)
+  ended.abort()
+  expect(await alarms).toEqual([])
+  expect(slowestMs).toBeLessThan(MAX_CALL_MS)
+  expect(observer.health().replicas).toMatchObject({ underReplicated: 0, missingNodes: [] })
+}
+
+/** In 6 and 54, a key's candidate has an outdated ref of a voter. In 50 and 58, two nodes restart during one census. */
+const KNOWN_SEEDS = [6, 54, 50, 58, 13, 15]
+const { FIRST_SEED, SEEDS = '1' } = process.env
+const seeds =
+  FIRST_SEED === undefined ? KNOWN_SEEDS : Array.from({ length: Number(SEEDS) }, (_, at) => Number(FIRST_SEED) + at)
+
+test.for(seeds.map(rollOf))(
+  'a roll keeps calls quick and health true: seed $seed, $how, $disk disks, $replicas replicas, $keys keys',
+  roll => simulateWithDisks(roll.seed, cluster => checkRoll(cluster, roll), { nodes: roll.replicas }),
+)
+
+test('health reports a lost majority although another node restarts again and again', () =>
+  simulateWithDisks(1, async cluster => {
+    await (
+      await openGroups(cluster.system('a'), { ...rollOf(1), replicas: 3, keys: 4 })
+    )()
+    const observer = await restart(cluster, OBSERVER)
+    await restart(cluster, 'd')
+    await observer.sleep(6_000)
+    for (const node of ['b', 'c']) cluster.system(node).crash()
+    for (let restarts = 0; restarts < 20; restarts++) {
+      cluster.system('d').crash()
+      await restart(cluster, 'd')
+      await observer.sleep(100)
+    }
+    expect(observer.health().replicas).toMatchObject({ withoutMajority: 5, missingNodes: ['b', 'c'] })
+  }))
