@@ -60,7 +60,7 @@ async function watchAlarms(system: Simulation, signal: AbortSignal): Promise<str
   }
   return [...alarms]
 }
-async function checkRoll(cluster: SimulatedNodes, roll: Roll): Promise<void> {
+async function expectSmoothRoll(cluster: SimulatedNodes, roll: Roll): Promise<void> {
   const nodes = [...cluster.names]
   await (
     await openGroups(cluster.system('a'), roll)
@@ -88,7 +88,7 @@ async function checkRoll(cluster: SimulatedNodes, roll: Roll): Promise<void> {
   expect(observer.health().replicas).toMatchObject({ underReplicated: 0, missingNodes: [] })
 }
 
-/** In 6 and 54, a key's candidate has an outdated ref of a voter. In 50 and 58, two nodes restart during one census. */
+/** In 6 and 54, a candidate has an old ref of a voter. In 50 and 58, two nodes restart in one census. 13 and 15 are larger. */
 const KNOWN_SEEDS = [6, 54, 50, 58, 13, 15]
 const { FIRST_SEED, SEEDS = '1' } = process.env
 const seeds =
@@ -96,7 +96,7 @@ const seeds =
 
 test.for(seeds.map(rollOf))(
   'a roll keeps calls quick and health true: seed $seed, $how, $disk disks, $replicas replicas, $keys keys',
-  roll => simulateWithDisks(roll.seed, cluster => checkRoll(cluster, roll), { nodes: roll.replicas }),
+  roll => simulateWithDisks(roll.seed, cluster => expectSmoothRoll(cluster, roll), { nodes: roll.replicas }),
 )
 
 test('health reports a lost majority although another node restarts again and again', () =>

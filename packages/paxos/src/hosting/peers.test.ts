@@ -19,7 +19,7 @@ test('a leader that has begun again is watched as the actor that it is now', () 
   const unwatch = ({ id }: { id: string }): void => void watched.splice(watched.indexOf(id), 1)
   const ctx = { watch, unwatch } as unknown as Context<unknown, 'gone' | 'found'>
   const peers = new Peers(ctx, {} as AnyBehavior)
-  const know = (member: string, id: string): void => peers.remember(member, { id } as AnyRef)
+  const know = (member: string, id: string): boolean => peers.remember(member, { id } as AnyRef)
   know('b', 'b of before')
   know('c', 'c of before')
   peers.follow('b')
