@@ -345,8 +345,8 @@ declareTraits(groupProxy, {
 function handleAbsence(ctx: ProxyContext): void {
   const { state } = ctx
   const { spec } = state
-  // only a new forwarder asks the key's shard to create it again
-  if (state.isKeyed) stopForwarder(ctx)
+  // only a new forwarder asks the key's shard to create it again; if a leader still answers, only the search has failed
+  if (state.isKeyed && state.leader === undefined) stopForwarder(ctx)
   if (spec === undefined || state.fate !== undefined) return
   void wasDeleted(ctx, spec).then(isDeleted => isDeleted && state.spec === spec && (state.fate = 'deleted'))
 }
