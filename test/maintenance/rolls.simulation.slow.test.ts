@@ -99,6 +99,23 @@ test.for(seeds.map(rollOf))(
   roll => simulateWithDisks(roll.seed, cluster => expectSmoothRoll(cluster, roll), { nodes: roll.replicas }),
 )
 
+test('a stalled node delays the report of a killed one by no more than one timeout', () =>
+  simulateWithDisks(1, async cluster => {
+    await (
+      await openGroups(cluster.system('a'), { ...rollOf(1), replicas: 3, keys: 4 })
+    )()
+    const observer = await restart(cluster, OBSERVER)
+    for (const node of ['d', 'e']) await restart(cluster, node)
+    await observer.sleep(6_000)
+    const resume = cluster.block('d', 1)
+    cluster.system('c').crash()
+    await observer.sleep(500)
+    cluster.system('e').crash() // changes the nodes while the census waits for d
+    await observer.sleep(6_000)
+    expect(observer.health().replicas!.missingNodes).toContain('c')
+    resume()
+  }))
+
 test('health reports a lost majority although another node restarts again and again', () =>
   simulateWithDisks(1, async cluster => {
     await (

@@ -6,7 +6,7 @@
 // - A repair wakes only a few groups at a time, and one that hangs delays the others by a limited time.
 // - A lost or restored disk stays in doubt until no group can be missing from it (placement/hidden-groups.ts).
 import type { Context } from '@troupe/actors'
-import { clock, retryLog } from '@troupe/actors/hosting'
+import { clock, retryLog, sites } from '@troupe/actors/hosting'
 import { backoffMs, type ReplicaHealth, reportReplicas } from '@troupe/actors/internal'
 import { localNode } from '../node-replicas.ts'
 import { hidingNodes } from '../placement/hidden-groups.ts'
@@ -72,11 +72,15 @@ export async function monitorReplicas(ctx: Monitor, state: MonitorState): Promis
     report(ctx, state, census)
     await refreshHealth(ctx, census)
   }
-  const { groups, sites, silent } = census
+  const { groups, silent } = census
   const pending = silent.size + groups.filter(({ voters }) => voters.some(needsRepair)).length
   state.stalledRounds = pending === state.pending ? state.stalledRounds + 1 : 0
   state.pending = pending
-  const interval = Math.max(INTERVAL_MS.min, sites.length * INTERVAL_MS.perNode, groups.length * INTERVAL_MS.perGroup)
+  const interval = Math.max(
+    INTERVAL_MS.min,
+    census.sites.length * INTERVAL_MS.perNode,
+    groups.length * INTERVAL_MS.perGroup,
+  )
   return pending === 0 ? interval : backoffMs(interval / REPAIR_SPEEDUP, state.stalledRounds, interval)
 }
 /** Makes all nodes count again, after a change that they cannot notice. */
@@ -92,8 +96,13 @@ async function takeConfirmedCensus(ctx: Monitor, state: MonitorState): Promise<C
   const census = await Census.take(ctx, ctx.signal)
   const unsettled = census.groups.filter(isUnsettled).map(({ name }) => name)
   if (state.isCaughtUp) await census.recount(unsettled, CONFIRMATION_MS)
-  const missesNodes = census.silent.size > 0 || missingDisks(census).length > 0
-  return state.isOutdated && missesNodes ? await Census.take(ctx, ctx.signal) : census
+  return missesReturnedNode(ctx, census) ? await Census.take(ctx, ctx.signal) : census
+}
+/** True if a node that the census counts as absent has come up since the census began. */
+function missesReturnedNode(ctx: Monitor, census: Census): boolean {
+  const absent = new Set([...census.silent, ...missingDisks(census)])
+  const asked = new Set(census.sites.map(({ id }) => id))
+  return sites(ctx).some(({ id, name, state }) => state === 'up' && absent.has(name) && !asked.has(id))
 }
 const missingDisks = ({ disks }: Census): string[] => disks.list.nodes.filter(name => !disks.answers.has(name))
 const isUnsettled = ({ voters, spares }: GroupSafety): boolean =>
