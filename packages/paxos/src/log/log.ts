@@ -59,6 +59,10 @@ export class Log<Value> {
   get isWhole(): boolean {
     return this.#damage === undefined
   }
+  /** The last slot of the gap from disk damage, or 0. */
+  get gapEnd(): number {
+    return this.#damage?.upTo ?? 0
+  }
   /**
    * After a gap from disk damage is refilled: the last slot that the disk had recorded as decided, which may now be
    * applied. Otherwise 0.

@@ -188,6 +188,8 @@ export interface ReplicaStatus {
   readonly last: number
   /** True if the disk has lost nothing, or the replica has learned it again. Only then does it make promises. */
   readonly isWhole: boolean
+  /** If the replica has found that it lacks data: the slot up to which it must catch up to be whole. */
+  readonly needsSlot?: number
   readonly sessions: number
   /** On a leader, the last acknowledged slot of each voter. */
   readonly acked: ReadonlyMap<string, number>

@@ -200,6 +200,7 @@ export class Replica<Command, Reply> {
     const { epoch, quorums, growsTo } = this.#learner.state.members
     const { ballot, isLeading, acked } = this.#leadership
     const other = this.#isVoter ? 'follower' : 'learner'
+    const needsSlot = Math.max(this.#rollback.lacksUpTo, this.#learner.log.gapEnd)
     return {
       role: isLeading ? 'leader' : ballot === undefined ? other : 'candidate',
       leader: this.#outbox.leader,
@@ -211,6 +212,7 @@ export class Replica<Command, Reply> {
       first: this.#learner.log.first,
       last: this.#learner.log.end,
       isWhole: this.isWhole,
+      ...(needsSlot > 0 && { needsSlot }),
       sessions: this.#learner.state.sessions,
       acked,
     }

@@ -46,6 +46,10 @@ export class RollbackCheck {
   get asks(): boolean {
     return this.#state === 'asks'
   }
+  /** The slot up to which the replica is known to lack data, or 0. */
+  get lacksUpTo(): number {
+    return this.#state === 'lacks' ? this.#upTo : 0
+  }
   /**
    * Restarts the rollback check, because the voters have changed, or a peer has seen a promise or vote from this
    * replica that is missing on its disk.

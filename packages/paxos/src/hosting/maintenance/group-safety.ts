@@ -17,7 +17,7 @@ export interface Voter {
   readonly state: 'current' | 'behind' | 'lost' | 'absent'
   /** Set if the replica's disk was restored or damaged. It votes again only once all other voters have answered it. */
   readonly isInDoubt?: true
-  /** Set if it is in doubt, and lacks an undecided entry of a whole replica. Only a leader can give it that. */
+  /** Set if it is in doubt, and lacks an undecided entry, or has it from an earlier ballot. Only a leader can help. */
   readonly needsLeader?: true
 }
 export interface GroupSafety {
@@ -54,7 +54,9 @@ export function judgeGroup(found: readonly FoundReplica[], { answered, capable, 
     // a replica whose behavior has been taken out of the program will never catch up, and must not hold up deployments
     const isCurrent = !capable.includes(node) || (replica.isWhole && replica.last >= decided)
     const isInDoubt = !isCurrent && !replica.isWhole && replica.epoch >= 0
-    const needsLeader = isInDoubt && undecided.some(({ last }) => last > replica.last)
+    const { last, needsSlot = 0 } = replica
+    const needsLeader =
+      isInDoubt && (undecided.some(one => one.last > last) || found.every(one => needsSlot > one.decided))
     const state = isCurrent ? 'current' : 'behind'
     return { member, node, state, ...(isInDoubt && { isInDoubt }), ...(needsLeader && { needsLeader }) }
   })
