@@ -82,7 +82,9 @@ class Execution {
   readonly #traceEvents: (system: Simulation, node: string) => void
   /** The program of each node that is up. */
   readonly #running = new Map<string, Call>()
+  readonly #stopped = new Set<string>()
   readonly #restorers = new Map<string, () => void>()
+  #restores = 0
   readonly #groups: Group[]
   #writes = 0
   /** True until a node stops, and again once the operator has followed all advice. */
@@ -103,6 +105,9 @@ class Execution {
 
   async perform(operation: Operation): Promise<unknown> {
     this.#trace('»', describeOperation(operation))
+    if (operation.do === 'stop') for (const node of operation.nodes) this.#stopped.add(node)
+    if (operation.do === 'start') for (const node of operation.nodes) this.#stopped.delete(node)
+    this.#checker.isExposed = this.#restorers.size >= 2 && this.#stopped.difference(this.#restorers).size > 0
     switch (operation.do) {
       case 'start':
         return await Promise.all(operation.nodes.map(node => this.#start(node)))
@@ -115,6 +120,7 @@ class Execution {
       case 'copy disk':
         return this.#restorers.set(operation.node, copyDisk(operation.node))
       case 'restore disk':
+        if (this.#plan.operator === 'careless' && ++this.#restores === 2) this.#checker.mayLoseExposed()
         return this.#restorers.get(operation.node)!()
       case 'decommission':
         return await this.#move(operation, (system, options) => system.decommission(operation.node, options))

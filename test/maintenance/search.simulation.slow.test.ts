@@ -24,6 +24,7 @@ const KNOWN_SEEDS = new Map([
   [1_145, /start writes; stop b,c kill.*restore disk a/],
   [1_857, /restore disk a.*restore disk b.*restore disk c/],
   [2_749_630, /restore disk a.*restore disk b/],
+  [5_054_284, /copy disk a; copy disk b; stop c kill.*restore disk a.*restore disk b/],
   [2_392_517, /start d.*erase disk a.*erase disk b.*erase disk c/],
 ])
 const FIRST_SEEDS = Array.from({ length: 12 }, (_, index) => index + 1)
