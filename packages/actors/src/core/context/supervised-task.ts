@@ -6,7 +6,7 @@ import type { Address } from '../actors/address.ts'
 import { flush } from '../actors/gate.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import type { Channel, Sender } from '../channels/ends.ts'
+import { type Channel, notePassedEnds, type Sender } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
 import { awaited } from '../keep-alive.ts'
@@ -85,6 +85,7 @@ export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unkno
     const entry = GoroutineSupervisor.of(actor).declare(key, spec, goroutine, cell.turn?.method.name === 'started')
     return new SupervisedTask(owner, entry.key, { entry })
   }
+  notePassedEnds(args)
   const declared = core.calls.supervise(owner.address, key, ['go', spec])
   declared.catch(
     (error: unknown) =>
@@ -105,6 +106,7 @@ export function answerRequest(
   const entry = supervisor?.entries.get(name)
   switch (request[0]) {
     case 'go':
+      notePassedEnds(request[1])
       if (!isAlive(cell) || cell.status === 'waiting') return reportIfQueued(actor.address, name, request[1][0])
       if (cell.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
       return void GoroutineSupervisor.of(cell).declare(name, cell.core.copyFor(request[1], cell) as GoroutineSpec)

@@ -10,7 +10,7 @@ import type { Cell } from '../../turns/cell.ts'
 import { hasWorkUnderWay } from '../../turns/work/under-way.ts'
 import { objectsIn } from '../../values/objects-in.ts'
 import type { Chan } from '../channel.ts'
-import { SENDS } from './sides.ts'
+import { RECEIVES, SENDS } from './sides.ts'
 
 /** The key of the method by which an end names its channel. */
 export const channelOfEnd: unique symbol = Symbol('channel')
@@ -28,15 +28,26 @@ interface Holder {
 const holderOf = new WeakMap<Cell, Holder>()
 
 export class Holders {
-  /** The sides of code whose end Troupe cannot see: the program, and the callbacks that an actor has set up. */
-  untracked = 0
   /** The sides that actors other than goroutines have ever held. */
   ofActors = 0
   readonly #sides = new Map<Holder, number>()
   #pruneAtSize = 8
+  #unownedSenders = 0
+  #unownedReceivers = 0
+  #hasSentOutsideTurn = false
 
+  /** The sides of code whose end Troupe cannot see: the program, and the callbacks that an actor has set up. */
+  get untracked(): number {
+    return (
+      (this.#unownedSenders > 0 || this.#hasSentOutsideTurn ? SENDS : 0) | (this.#unownedReceivers > 0 ? RECEIVES : 0)
+    )
+  }
+  countUnowned(sides: number, change: 1 | -1): void {
+    if ((sides & SENDS) !== 0) this.#unownedSenders += change
+    if ((sides & RECEIVES) !== 0) this.#unownedReceivers += change
+  }
   add(cell: Cell | undefined, sides: number): void {
-    if (cell === undefined) return void (this.untracked |= sides)
+    if (cell === undefined) return this.countUnowned(sides, 1)
     if (cell.extra?.run === undefined && cell.loaded?.behavior[body] === undefined) this.ofActors |= sides
     let holder = holderOf.get(cell)
     if (holder === undefined) holderOf.set(cell, (holder = { cell: new WeakRef(cell) }))
@@ -45,7 +56,7 @@ export class Holders {
     this.#pruneAtSize = 2 * this.#sides.size
   }
   noteSendOutsideTurn(cell: Cell): void {
-    if (!cell.extra?.concurrentTurns?.size && !hasWorkUnderWay(cell)) this.untracked |= SENDS
+    if (!cell.extra?.concurrentTurns?.size && !hasWorkUnderWay(cell)) this.#hasSentOutsideTurn = true
   }
 
   /** The sides that any running code has been given. */
