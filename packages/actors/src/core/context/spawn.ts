@@ -252,6 +252,7 @@ export class Spawning {
     } else if (parentCell !== undefined) {
       const extra = parentCell.ensureExtra()
       ;(extra.remoteChildren ??= new Map()).set(address.id, address)
+      extra.lateChildren?.push(address)
       outcome.catch(() => extra.remoteChildren?.delete(address.id))
     } else {
       // The child's thread tells the parent too, but the news of the starter's end could overtake that.

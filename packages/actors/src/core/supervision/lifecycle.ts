@@ -533,7 +533,14 @@ function stopChildren(cell: Cell, then: () => void): void {
   const away = [...(extra.remoteChildren?.values() ?? [])]
   let left = children.length + away.length
   const childStopped = (): void => {
-    if (--left === 0) runUnnested(then)
+    if (--left > 0) return
+    // An actor stops these only now, as a starter's shield may have needed them.
+    const late = extra.lateChildren?.splice(0) ?? []
+    left = late.length
+    for (const child of late) core.stop(child, false).then(childStopped, childStopped)
+    if (late.length > 0) return
+    extra.lateChildren = undefined
+    runUnnested(then)
   }
   // The goroutines of a group may start others until their stop reaches them, and the group must outlast those too.
   if (extra.run !== undefined) {
@@ -542,7 +549,7 @@ function stopChildren(cell: Cell, then: () => void): void {
       left++
       core.stop(child, false).then(childStopped, childStopped)
     }
-  }
+  } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
   const drain = extra.stop?.drains === true && !extra.stop.isImmediate && isDispatcher(cell.loaded!.behavior)
   for (const child of children) requestStop(child, drain, childStopped)
   for (const child of away) core.stop(child, drain).then(childStopped, childStopped)

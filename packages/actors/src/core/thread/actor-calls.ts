@@ -272,6 +272,7 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const { core } = this
     const { cell, gone } = this.#locate(parent)
     cell?.extra?.run?.awaitLateChild?.(child.address)
+    cell?.extra?.lateChildren?.push(child.address)
     if (gone || (cell !== undefined && !isAlive(cell))) return requestStop(child, false)
     if (cell !== undefined) {
       if (core.handoffs.departures.defers(cell, () => this.childAdopted(parent, child))) return

@@ -183,6 +183,8 @@ export const KINDS = 3
 class RareFields {
   /** The actor's children on other threads, by id. */
   remoteChildren: Map<ActorId, Address> | undefined = undefined
+  /** While an actor waits for its children to stop: the goroutines that these have started meanwhile. */
+  lateChildren: Address[] | undefined = undefined
   /** The actor's watches, by the watched actor's id. */
   watching: Map<ActorId, Watch> | undefined = undefined
   timers: Map<number, UserTimer> | undefined = undefined

@@ -34,6 +34,7 @@ export const supervisionCalls = {
   childAdopted: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
     cell?.extra?.run?.awaitLateChild?.(child.address)
+    cell?.extra?.lateChildren?.push(child.address)
     if (isAlive(cell)) (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
   }),

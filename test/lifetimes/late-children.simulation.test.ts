@@ -1,0 +1,56 @@
+// An actor's goroutines may start others until its stop reaches them. The end of its incarnation waits for those too.
+import { behavior, goroutine, thread } from '@troupe/actors'
+import { simulate } from '@troupe/actors/testing'
+import { expect, test } from 'vitest'
+
+/** Simulated threads share this module. */
+const events: string[] = []
+
+const worker = goroutine(import.meta, 'worker', async ctx => {
+  await ctx.shield(async () => {
+    events.push('shield opens')
+    await ctx.sleep(300)
+    events.push('shield closes')
+  })
+  await ctx.sleep(60_000)
+  events.push('worker has survived')
+})
+const starter = goroutine(import.meta, 'starter', async (ctx, on: number, waits: boolean) => {
+  const task = ctx.go(worker(), { on: thread(on) })
+  if (waits) await task.done
+})
+const owner = behavior(import.meta, {
+  name: 'owner',
+  state: () => ({}),
+  stopping: () => void events.push('incarnation ends'),
+  handlers: {
+    end(ctx, how: string, on: number, waits: boolean) {
+      ctx.go(starter(on, waits), { on: thread(0) })
+      if (how === 'restart') throw new Error('thrown on purpose')
+      ctx.stop()
+    },
+  },
+})
+
+const CASES = ['restart', 'stop'].flatMap(how =>
+  [0, 1, 2].flatMap(on => [true, false].map(waits => ({ how, on, waits }))),
+)
+test.for(CASES)('a $how outlasts a goroutine that starts late on thread $on (awaited: $waits)', async one => {
+  const histories = new Set<string>()
+  for (let seed = 1; seed <= 12; seed++) {
+    events.length = 0
+    await simulate(
+      seed,
+      async system => {
+        system.on('fault', () => {})
+        const ref = await system.spawn(owner, undefined, { on: thread(1) })
+        await Promise.allSettled([ref.ask.end(one.how, one.on, one.waits)])
+        await system.sleep(70_000)
+        histories.add(events.join(', '))
+      },
+      { threads: 2 },
+    )
+  }
+  histories.delete('incarnation ends') // the stop has come before the worker's start
+  expect(histories.difference(new Set(['shield opens, shield closes, incarnation ends']))).toEqual(new Set())
+})
