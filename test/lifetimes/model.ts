@@ -31,7 +31,7 @@ export function cancelledSince(span: Span | undefined): number {
   // An actor that is told to stop finishes its turn first.
   if (span.kind === 'state') return endOf(span)
   if (span.kind === 'ask' && codeOf(span)?.kind === 'goroutine' && cancelledSince(span.parent) <= span.startedAt)
-    return Math.min(own, span.startedAt + CLEANUP_MS)
+    return isStoppedInGroup(codeOf(span)!) ? own : Math.min(own, span.startedAt + CLEANUP_MS)
   if (span.kind !== 'go') return Math.min(own, cancelledSince(span.parent))
   const starter = codeOf(span)
   // A stop is passed on when no shield is open.
@@ -39,6 +39,11 @@ export function cancelledSince(span: Span | undefined): number {
     starter?.kind === 'goroutine' ? Math.max(cancelledSince(starter), ...shieldsIn(starter).map(endOf)) : Infinity
   const reaches = starter !== undefined && inherited + PROPAGATION_MS < endOf(starter)
   return Math.min(own, reaches ? inherited : Infinity, ...ownersOf(span).map(endOf))
+}
+/** Such a goroutine counts as having noticed its stop, so its asks are cleanup, whichever error the group has thrown. */
+function isStoppedInGroup(goroutine: Span): boolean {
+  const since = cancelledSince(goroutine)
+  return goroutine.children.some(child => child.kind === 'goAll' && child.startedAt <= since && since <= endOf(child))
 }
 /** Returns the groups and the actor that a goroutine must not outlive. */
 export function ownersOf(span: Span): Span[] {

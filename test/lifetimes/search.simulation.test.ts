@@ -21,6 +21,7 @@ const KNOWN_SEEDS = {
     553, // a finished job of `started` must not run again
     624, // a restarted actor must not fail on its own earlier lock
     29_502_018, // an unnamed job whose child ends after a leave's waiting time must not run again
+    22_077_340, // the ask of a goroutine that was stopped during a failed goAll is cleanup
     130,
     150,
     232,

@@ -141,6 +141,8 @@ export const QUEUE_NAMES = Object.keys(QUEUES) as QueueName[]
 /** True if calls that need over a tenth of their timeout suddenly become fast. The manual excepts that from its bound. */
 export function hasSlowStart(name: QueueName, { shape, spells, serviceMs, calls }: Workload): boolean {
   const { width = 1 }: Queue = QUEUES[name]
+  // each replica runs the paused call, and the calls in flight behind it expire with it
+  if (shape === 'pause') return name === 'replicas'
   return shape === 'cold start' && durationOf(spells, 0, width * serviceMs) > calls[0]!.deadlineMs / 10
 }
 

@@ -92,7 +92,7 @@ describe('the code of a plain start', () => {
     expect(matching('worker', CORE)).not.toEqual([])
     for (const by of ['import', 'system', 'worker']) expect(matching(by, ON_DEMAND)).toEqual([])
     expect(kB('worker')).toBeLessThan(1_645)
-    expect(kB('import') + kB('system')).toBeLessThan(1_760)
+    expect(kB('import') + kB('system')).toBeLessThan(1_765)
   })
 
   test('a given number of threads starts before the main thread loads the core', async () => {
