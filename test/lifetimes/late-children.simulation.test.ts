@@ -52,5 +52,6 @@ test.for(CASES)('a $how outlasts a goroutine that starts late on thread $on (awa
     )
   }
   histories.delete('incarnation ends') // the stop has come before the worker's start
-  expect(histories.difference(new Set(['shield opens, shield closes, incarnation ends']))).toEqual(new Set())
+  const isAlwaysTooLate = one.how === 'stop' && one.on === 1 // the owner's own thread knows of the stop
+  expect([...histories]).toEqual(isAlwaysTooLate ? [] : ['shield opens, shield closes, incarnation ends'])
 })

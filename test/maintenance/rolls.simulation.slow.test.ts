@@ -5,6 +5,7 @@ import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test, vi } from 'vitest'
 import { Random, restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+import { seedsFrom } from '../harness/first-seed.ts'
 
 vi.mock(
   '../../packages/paxos/src/disk/open-store.ts',
@@ -51,6 +52,10 @@ async function openGroups(system: Simulation, { replicas, keys, idleMs }: Roll):
   const refs = [plain, ...Array.from({ length: keys }, (_, key) => keyed.at(`k${key}`))]
   return () => Promise.all(refs.map(ref => ref.ask.add()))
 }
+async function createGroups(cluster: SimulatedNodes, roll: Roll): Promise<void> {
+  const add = await openGroups(cluster.system('a'), roll)
+  await add()
+}
 /** Collects the reports of a lost majority until `signal` aborts. */
 async function watchAlarms(system: Simulation, signal: AbortSignal): Promise<string[]> {
   const alarms = new Set<string>()
@@ -62,9 +67,7 @@ async function watchAlarms(system: Simulation, signal: AbortSignal): Promise<str
 }
 async function expectSmoothRoll(cluster: SimulatedNodes, roll: Roll): Promise<void> {
   const nodes = [...cluster.names]
-  await (
-    await openGroups(cluster.system('a'), roll)
-  )()
+  await createGroups(cluster, roll)
   const observer = await restart(cluster, OBSERVER)
   await observer.sleep(6_000)
   const add = await openGroups(observer, roll)
@@ -90,9 +93,7 @@ async function expectSmoothRoll(cluster: SimulatedNodes, roll: Roll): Promise<vo
 
 /** In 6 and 54, a candidate has an old ref of a voter. In 50 and 58, two nodes restart in one census. 13 and 15 are larger. */
 const KNOWN_SEEDS = [6, 54, 50, 58, 13, 15]
-const { FIRST_SEED, SEEDS = '1' } = process.env
-const seeds =
-  FIRST_SEED === undefined ? KNOWN_SEEDS : Array.from({ length: Number(SEEDS) }, (_, at) => Number(FIRST_SEED) + at)
+const seeds = [...new Set([...KNOWN_SEEDS, ...seedsFrom(1, Number(process.env['SEEDS'] ?? 0))])]
 
 test.for(seeds.map(rollOf))(
   'a roll keeps calls quick and health true: seed $seed, $how, $disk disks, $replicas replicas, $keys keys',
@@ -101,9 +102,7 @@ test.for(seeds.map(rollOf))(
 
 test('a stalled node delays the report of a killed one by no more than one timeout', () =>
   simulateWithDisks(1, async cluster => {
-    await (
-      await openGroups(cluster.system('a'), { ...rollOf(1), replicas: 3, keys: 4 })
-    )()
+    await createGroups(cluster, { ...rollOf(1), replicas: 3, keys: 4 })
     const observer = await restart(cluster, OBSERVER)
     for (const node of ['d', 'e']) await restart(cluster, node)
     await observer.sleep(6_000)
@@ -118,9 +117,7 @@ test('a stalled node delays the report of a killed one by no more than one timeo
 
 test('health reports a lost majority although another node restarts again and again', () =>
   simulateWithDisks(1, async cluster => {
-    await (
-      await openGroups(cluster.system('a'), { ...rollOf(1), replicas: 3, keys: 4 })
-    )()
+    await createGroups(cluster, { ...rollOf(1), replicas: 3, keys: 4 })
     const observer = await restart(cluster, OBSERVER)
     await restart(cluster, 'd')
     await observer.sleep(6_000)
