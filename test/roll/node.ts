@@ -95,13 +95,18 @@ const orders = {
   async startChannel(): Promise<void> {
     const { sender, receiver } = system.channel<string>({ capacity: CAPACITY })
     const workload = `channel of ${label}`
-    await system.spawn(stage, { workload, from: receiver }, { on: thread(0) })
+    await system.spawn(stage, { workload, from: receiver }, { on: thread(0), name: `${label} local` })
     const given = { workloads: [workload], out: sender, endsAfterMove: true }
     await system.spawn(source, given, { on: thread(1), name: label })
-    addReceiver = peer => system.spawn(stage, { workload, from: receiver }, { on: node(peer) })
+    addReceiver = peer => system.spawn(stage, { workload, from: receiver }, { on: node(peer), name: `${label} remote` })
   },
   /** Gives that channel a second receiver on another node. */
   shareChannel: async (peer: string): Promise<void> => void (await addReceiver(peer)),
+  /** Stops the three actors of an earlier process's channel, which has long ended. */
+  async stopChannel(earlier: string): Promise<void> {
+    await (await system.lookup(source, earlier))!.stop()
+    for (const place of ['local', 'remote']) await (await findStage(`${earlier} ${place}`)).stop()
+  },
   async startClients(): Promise<void> {
     const lock = mutex(await system.spawn(lockService), 'door')
     repeat('lock', LOCK_PAUSE_MS, async () => {

@@ -16,6 +16,11 @@ export type Side = 'release' | 'tree'
 export const NODES = ['a', 'b', 'c'] as const
 const TIMEOUT_MS = 60_000
 const POLL_MS = 25
+/**
+ * The actors of this many ended processes live on. Each such process makes every leave slower, on both releases
+ * (docs/reference/clusters.md#limits), and with a hundred, two cores cannot keep a leave's deadline.
+ */
+const OUTLIVED_PROCESSES = 30
 const PAGES = { release: "the release's page", tree: "this tree's page" }
 const WORKLOADS = [
   'pipeline sink',
@@ -35,6 +40,8 @@ export class Roll {
   readonly #pages: TestProcess[] = []
   /** The label of each node's current process. */
   readonly #labels = new Map<string, string>()
+  /** The labels of the ended processes whose actors live on, oldest first. */
+  readonly #outlived: string[] = []
   readonly #historyPath: string
   readonly #history: number
   #unreadText = ''
@@ -120,6 +127,7 @@ export class Roll {
     await this.#awaitProgress([`channel of ${this.#labels.get(name)}`])
     const others = NODES.filter(other => other !== name)
     await this.#order(name, 'shareChannel', others[this.#starts % others.length]!)
+    if (this.#outlived.length > OUTLIVED_PROCESSES) await this.#order(name, 'stopChannel', this.#outlived.shift()!)
   }
   async #stopNode(name: string): Promise<void> {
     if (!(await this.#until(() => this.#order(name, 'hasAllReplicas'))))
@@ -130,6 +138,7 @@ export class Roll {
     const status = await withTimeout(`the leave of ${label}`, child.ended)
     if (status !== 0) this.verdict.violations.push(`${label} has exited with ${status}`)
     await this.#cluster.kill(name)
+    this.#outlived.push(label)
   }
   async #order<Name extends keyof Orders>(
     node: string,
