@@ -525,6 +525,9 @@ function cancelTimers({ core, extra }: Cell): void {
   timers.clear()
 }
 
+/** Goroutines may start their successors faster than a stop can reach them, so the wait for late ones needs an end. */
+const MAX_LATE_ROUNDS = 3
+
 function stopChildren(cell: Cell, then: () => void): void {
   if (!hasChildren(cell)) return then()
   const { core } = cell
@@ -532,10 +535,11 @@ function stopChildren(cell: Cell, then: () => void): void {
   const children = extra.children()
   const away = [...(extra.remoteChildren?.values() ?? [])]
   let left = children.length + away.length
+  let lateRounds = 0
   const childStopped = (): void => {
     if (--left > 0) return
     // An actor stops these only now, as a starter's shield may have needed them.
-    const late = extra.lateChildren?.splice(0) ?? []
+    const late = lateRounds++ < MAX_LATE_ROUNDS ? (extra.lateChildren?.splice(0) ?? []) : []
     left = late.length
     for (const child of late) core.stop(child, false).then(childStopped, childStopped)
     if (late.length > 0) return
