@@ -21,6 +21,7 @@ import { persistent } from './subjects/persistent.ts'
 import { pool } from './subjects/pool.ts'
 import { processes } from './subjects/processes.ts'
 import { transferTime, valuesPerSecond, shares, together } from './workloads/channels.ts'
+import { locksPerSecond } from './workloads/locks.ts'
 import { runsPerSecond, writesPerSecond } from './workloads/stored.ts'
 import { programs } from './subjects/programs.ts'
 import { ring } from './subjects/ring.ts'
@@ -83,6 +84,11 @@ describe.concurrent('each subject, with tiny counts', () => {
       for (const figure of warm) expect(namesFor(report.rows, figure.work), figure.work).toContain(OURS)
     }
   })
+})
+
+test('a trial has its percentiles even if its time is over before its first call, as on a busy machine', async () => {
+  const acquire = async () => ({ release: async () => true })
+  expect(await locksPerSecond({ ...QUICK, budget: 0 }, 1, 1, acquire)).toHaveProperty('p50')
 })
 
 test('no two figures of a subject have one name, as they would stand in one block of the table', () => {

@@ -77,7 +77,7 @@ export async function oneWay(plan: Plan, burst: number, target: Target): Promise
   const tellFor = async (ms: number): Promise<Span> => {
     const before = sent
     const start = performance.now()
-    while (performance.now() - start < ms) {
+    while (sent === before || performance.now() - start < ms) {
       for (let i = 0; i < burst; i++) target.send(sent + i)
       sent += burst
       const asked = target.counted()
@@ -218,7 +218,7 @@ export async function making(plan: Plan, population: Population): Promise<Figure
     if (plan.steady !== undefined) await population.clear()
     const start = performance.now()
     let made = 0
-    while (performance.now() - start < ms) {
+    while (made === 0 || performance.now() - start < ms) {
       await population.make(1000)
       made += 1000
     }

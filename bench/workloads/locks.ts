@@ -30,7 +30,7 @@ async function acquireAndRelease(acquire: Acquire, clients: number, names: numbe
   const all = Array.from({ length: names }, (): Name => ({ inside: 0, newest: 0n }))
   const client = async (n: number): Promise<void> => {
     const name = all[n % names]!
-    for (let before = performance.now(); before - begun < ms; before = performance.now()) {
+    for (let before = performance.now(); times.length === 0 || before - begun < ms; before = performance.now()) {
       const lock = await acquire(`name ${n % names}`)
       const got = performance.now()
       if (++name.inside !== 1 || (lock.token ?? Infinity) <= name.newest)

@@ -21,7 +21,7 @@ export async function putsPerSecond(
     const before = await counted()
     const begun = performance.now()
     const client = async (n: number): Promise<void> => {
-      for (let at = performance.now(); at - begun < ms; at = performance.now()) {
+      for (let at = performance.now(); times.length === 0 || at - begun < ms; at = performance.now()) {
         await put(`key ${n}`)
         times.push((performance.now() - at) * 1000)
       }
