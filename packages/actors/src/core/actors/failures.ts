@@ -46,6 +46,8 @@ export class Failures {
   readonly #core: ActorThread
   /** How many calls settle in a later microtask. While there are some, later ones wait too, to keep their order. */
   settling = 0
+  /** The errors of asks that this thread has failed for a loss, which `peers.losses` has therefore counted. */
+  readonly ofCountedLosses: WeakSet<TroupeError> = new WeakSet()
   #traced = 0
   #tracedUntil = 0
   constructor(core: ActorThread) {

@@ -23,7 +23,7 @@ import type { ActorThread } from './thread.ts'
 import { ValueHasher } from './value-hash.ts'
 import { awaited } from '../keep-alive.ts'
 
-/** The delay before an idempotent ask to a keyed actor is retried, once, after a thread or node was lost. */
+/** The delay before an idempotent ask to a keyed actor is retried after a thread or node was lost. */
 const RETRY_DELAY_MS = 20
 
 /** The handler names of a group's router. `route` takes (key, method, ...args), and `stopKey` takes (key, drain). */
@@ -275,7 +275,8 @@ export class RoutedRef extends ActorRef {
   }
   /**
    * Asks, and retries if a thread or node was lost, so that the key's next actor answers. It retries only once, because
-   * a message that was in flight during two losses may be their cause.
+   * a message that was in flight during two losses may be their cause. A retry does not count if it fails for a loss
+   * from before it was sent: this thread may learn only later that the key's router was on the lost thread.
    */
   async #askWithRetry(name: string, args: readonly unknown[]): Promise<unknown> {
     const { core } = this.group
@@ -283,15 +284,20 @@ export class RoutedRef extends ActorRef {
     const until = core.platform.now() + deadline
     // Copy the arguments, because the caller may change them before the retry.
     const savedArgs = args.every(isPrimitive) ? args : (core.copyFor(args, undefined, this.id) as unknown[])
-    try {
-      return await this.#askKey(name, savedArgs, this.limits)
-    } catch (error) {
-      if (!isLoss(error)) throw error
-      const retryAt = core.platform.now() + RETRY_DELAY_MS
-      await awaited(core, new Promise<void>(done => core.timers.set(new Alarm(done), retryAt)))
-      const left = until - core.platform.now()
-      if (left <= 0) throw error
-      return await this.#askKey(name, savedArgs, { ...this.limits, deadline: left })
+    for (let limits = this.limits, isRetry = false; ; isRetry = true) {
+      const { losses } = core.peers
+      try {
+        return await this.#askKey(name, savedArgs, limits)
+      } catch (error) {
+        if (!isLoss(error)) throw error
+        const isOfEarlierLoss = core.failures.ofCountedLosses.has(error) && core.peers.losses === losses
+        if (isRetry && !isOfEarlierLoss) throw error
+        const retryAt = core.platform.now() + RETRY_DELAY_MS
+        await awaited(core, new Promise<void>(done => core.timers.set(new Alarm(done), retryAt)))
+        const left = until - core.platform.now()
+        if (left <= 0) throw error
+        limits = { ...this.limits, deadline: left }
+      }
     }
   }
   /** Asks the router's handler `method`. `name` is the method that error messages show. */

@@ -88,7 +88,9 @@ export function rejectAsks(core: SupervisionThread): void {
 export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
   const fail = (ask: Ask): void => {
     const about = { actor: ask.target.id, method: ask.method, ran: 'unknown' as const, cause }
-    ask.fail(core.nodes.lossOf(thread, what => `${inMessage(ask.target.id, ask.method)}: ${what}`, about))
+    const error = core.nodes.lossOf(thread, what => `${inMessage(ask.target.id, ask.method)}: ${what}`, about)
+    if (core.peers.hasCrashed(thread)) core.failures.ofCountedLosses.add(error)
+    ask.fail(error)
   }
   const lost = asks.filter(({ number }) => !core.takeover.isUnread(number))
   // Calls to the thread itself never wait, as the handling of the loss may depend on them.
