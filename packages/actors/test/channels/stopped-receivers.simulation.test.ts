@@ -1,6 +1,16 @@
 // A stop races with the values that a channel sends to the stopped receiver. Each seed times that race differently.
-import { behavior, type Channel, goroutine, node, type Receiver, select, thread } from '@troupe/actors'
-import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
+import {
+  after,
+  behavior,
+  type Channel,
+  goroutine,
+  node,
+  type Receiver,
+  select,
+  type Sender,
+  thread,
+} from '@troupe/actors'
+import { simulate, type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 import { atHomes, type Cores, onCores } from './cores.ts'
 
@@ -164,4 +174,40 @@ describe('values that have left their home', () => {
       expect((await other.receive()).value).toBe(1)
       expect(logs).toEqual([expect.stringContaining('may have got its end')])
     }))
+})
+
+const ticker = goroutine(import.meta, 'ticker', async (ctx, ms: number, ticks: Sender<number>) => {
+  for (let due = ctx.now() + ms; ; due += ms) {
+    await ctx.sleep(Math.max(0, due - ctx.now()))
+    await ticks.send(due)
+  }
+})
+const batch = goroutine(import.meta, 'batch', async (ctx, from: Receiver<number>, to: Sender<number[]>) => {
+  for await (const first of from) {
+    const values = [first]
+    const until = ctx.now() + 1_000
+    while (values.length < 3) {
+      const got = await select({ next: from.receiving(), timeout: after(until - ctx.now()) })
+      if (got.case === 'timeout' || got.done) break
+      values.push(got.value)
+    }
+    await to.send(values)
+  }
+})
+
+test('a value that returns to the channel of a cancelled producer causes no warning', async () => {
+  const logs: string[] = []
+  for (let seed = 1; seed <= 30; seed++) {
+    await simulate(
+      seed,
+      async system => {
+        system.on('log', ({ text }) => void logs.push(text))
+        const ticks = system.produce<number>(out => ticker(10, out), { capacity: 1, overflow: 'dropNewest' })
+        for await (const values of system.produce(batch, ticks)) if (values.length > 0) break
+        await system.close()
+      },
+      { threads: 1, latency: 30 },
+    )
+  }
+  expect(logs).toEqual([])
 })

@@ -192,7 +192,9 @@ export class Home {
   putBack(value: HeldValue): void {
     const { buffer, core, chan } = this
     chan.leaveRing()
-    if (this.#hasEndedReceiver || this.peers?.hasSentEnd) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
+    // Nobody expects further values from a producer that its reader has cancelled.
+    const mayBeMissed = (this.#hasEndedReceiver || this.peers?.hasSentEnd) && !chan.stream?.status.isCancelled
+    if (mayBeMissed) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
     buffer.insert(this.overflow === 'wait' ? this.#returned++ : 0, value)
     if (this.state === 'closed') this.peers?.retractEnd()
     this.settle()
