@@ -235,6 +235,32 @@ test("the actors of a dead node's transaction are free long before its deadline"
     expect(await branches.audit()).toEqual([100, 100, 100, 100, 100])
   }))
 
+test.for([1, 2, 3, 4])("transactions that begin as their actors' node dies are stored at once, seed %i", seed =>
+  simulateNodes(
+    seed,
+    async cluster => {
+      const home = cluster.system('a')
+      home.on('deadLetter', () => {})
+      const group = await home.spawn(sharded(persistent(visits), { shards: 6 }))
+      const accounts = range(16).map(n => group.at(`k${n}`))
+      const visit = (): Promise<unknown> => Promise.all(accounts.map(one => one.ask.add()))
+      await visit()
+      await cluster.join('b')
+      await cluster.join('c')
+      await home.sleep(8_000)
+      await visit()
+      await cluster.leave('b')
+      await home.sleep(2_000)
+      await visit()
+      await home.sleep(20_000) // the main thread forgets its idle routes, so it learns late which shards were on c
+      cluster.kill('c')
+      const sums = accounts.map(one => outcome(transaction(home, [one], held => held.ask.add())))
+      expect(await Promise.all(sums)).toEqual(accounts.map(() => 4))
+    },
+    { nodes: 1, latency: 30 },
+  ),
+)
+
 describe.each(range(SEEDS).map(n => FIRST_SEED + n))('seed %i', seed => {
   test('a leave under load fails no transaction, nor one that the leaving node has begun', () =>
     simulateNodes(seed, async cluster => {

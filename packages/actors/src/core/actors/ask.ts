@@ -7,7 +7,7 @@
 // - Numbers repeat only after 2^31 asks, because a deferred reply may keep its number indefinitely.
 // - A Chain lists the waiting turns, innermost first. An entry names actor and turn, so an ended turn makes no cycle.
 import { inMessage } from './display-names.ts'
-import { Aborted, Expired, type Ran, type TroupeError } from '../errors.ts'
+import { Aborted, Expired, isLoss, type Ran, type TroupeError } from '../errors.ts'
 import type { Address } from './address.ts'
 import { TimerNode } from '../timers.ts'
 import type { ActorThread } from './thread.ts'
@@ -75,7 +75,7 @@ class AskHooks {
   /** Gets the receiver's answer after the ask has expired: its error, or undefined for a reply. */
   onLateAnswer: ((error: TroupeError | undefined) => void) | undefined = undefined
   onFailure: ((error: TroupeError) => void) | undefined = undefined
-  /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
+  /** The ask's number while it listens for a reply that arrives after the deadline, abort or loss; otherwise -1. */
   lateNumber = -1
   reportsLateReply = false
   /** The threads that have had the ask for a cancellable handler (core/turns/cancellation/cancellations.ts). */
@@ -205,7 +205,7 @@ export class Ask extends TimerNode implements Asker {
     return hooks.followers.length === 1 && !hooks.isDetached
   }
 
-  /** Registers a listener for a reply that arrives after the deadline or the abort. */
+  /** Registers a listener for a reply that arrives after the deadline, the abort, or a failure for a loss. */
   onLateReply(listener: (value: unknown) => void): void {
     ;(this.#hooks ??= new AskHooks()).onLateReply = listener
   }
@@ -279,9 +279,15 @@ export class Ask extends TimerNode implements Asker {
   }
 
   fail(error: TroupeError): void {
-    if (this.settled) return this.#answeredLate(error)
-    this.#close()
-    this.#rejectWith(error)
+    const number = this.settled ? this.#lateNumber : this.number
+    if (this.settled) this.#answeredLate(error)
+    else {
+      this.#close()
+      this.#rejectWith(error)
+    }
+    // The loss may have spared the message, so its reply can still arrive.
+    if (number >= 0 && this.#hooks?.onLateReply !== undefined && isLoss(error))
+      this.core.asks.expectLate((this.#hooks.lateNumber = number), this)
   }
   #rejectWith(error: TroupeError): void {
     this.#hooks?.onFailure?.(error)
@@ -374,7 +380,7 @@ export class PendingAsks {
   #mask = MIN_SLOTS - 1
   /** The last number that was given to an ask. */
   last = -1
-  /** Asks that timed out or were aborted but still listen for a reply, oldest first. They do not count as pending. */
+  /** Asks that have failed but still listen for a reply, oldest first. They do not count as pending. */
   readonly #late = new Map<number, Ask>()
   /** The number of pending asks in the table. */
   size = 0

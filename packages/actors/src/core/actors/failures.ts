@@ -54,6 +54,14 @@ export class Failures {
     this.#core = core
   }
 
+  /**
+   * True if `error` reports a loss from before `peers.losses` had reached `count`. An ask that was sent at that count cannot
+   * have caused such a loss: this thread may learn only later that the ask's target was on the lost thread.
+   */
+  isOfEarlierLoss(error: TroupeError, count: number): boolean {
+    return this.ofCountedLosses.has(error) && this.#core.peers.losses === count
+  }
+
   /** Returns a sendable copy of `error`, or a plain Error with its message if it is not sendable. */
   portable(error: unknown): unknown {
     try {

@@ -276,7 +276,7 @@ export class RoutedRef extends ActorRef {
   /**
    * Asks, and retries if a thread or node was lost, so that the key's next actor answers. It retries only once, because
    * a message that was in flight during two losses may be their cause. A retry does not count if it fails for a loss
-   * from before it was sent: this thread may learn only later that the key's router was on the lost thread.
+   * from before it was sent.
    */
   async #askWithRetry(name: string, args: readonly unknown[]): Promise<unknown> {
     const { core } = this.group
@@ -290,8 +290,7 @@ export class RoutedRef extends ActorRef {
         return await this.#askKey(name, savedArgs, limits)
       } catch (error) {
         if (!isLoss(error)) throw error
-        const isOfEarlierLoss = core.failures.ofCountedLosses.has(error) && core.peers.losses === losses
-        if (isRetry && !isOfEarlierLoss) throw error
+        if (isRetry && !core.failures.isOfEarlierLoss(error, losses)) throw error
         const retryAt = core.platform.now() + RETRY_DELAY_MS
         await awaited(core, new Promise<void>(done => core.timers.set(new Alarm(done), retryAt)))
         const left = until - core.platform.now()

@@ -3,6 +3,7 @@
 // Invariants:
 // - Orders leave one at a time, as they were given. After one has failed, so do all later ones.
 // - The release follows all orders, also if the actor joins only after the transaction has given up.
+// - A join that has failed for a loss may still reach the actor, which is then let go at once.
 import type { CallKey } from '../../core/actors/call.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
@@ -12,7 +13,7 @@ import { isOverload } from '../../core/turns/overload/shedder.ts'
 import { Dialogue, type Message, type Order, type Report } from './dialogue.ts'
 import type { StoringThread } from '../thread.ts'
 
-/** The pause before a key whose thread or node was lost is asked again, once, as for an idempotent ask. */
+/** The pause before a key whose thread or node was lost is asked again, as for an idempotent ask. */
 const RETRY_DELAY_MS = 20
 export const NO_KEY: CallKey = { key: '', age: undefined, keepMs: 0 }
 
@@ -50,13 +51,21 @@ export class HeldActor {
   }
 
   async #join({ core, cell, until }: JoinTerms, ref: RoutedRef, key: CallKey, args: unknown[]): Promise<Report> {
-    for (let losses = 0; ;) {
+    const onLateReply = (message: unknown): void => {
+      if (message === undefined) return
+      const abandoned = new Dialogue<Order, Report>(core, cell, until)
+      abandoned.receive(message as Message<Report>)
+      abandoned.end({ kind: 'abort' })
+    }
+    for (let isRetry = false; ;) {
+      const { losses } = core.peers
       try {
-        const limits = { deadline: until - core.platform.now(), lasting: true }
+        const limits = { deadline: until - core.platform.now(), lasting: true, onLateReply }
         const message = await ref.bound(cell, limits).askCall({ handler: JOIN, args, key })
         if (message !== undefined) return this.#dialogue.receive(message as Message<Report>)
       } catch (error) {
-        if (!isLoss(error) || losses++ > 0) throw error
+        if (!isLoss(error) || (isRetry && !core.failures.isOfEarlierLoss(error, losses))) throw error
+        isRetry = true
         await core.sleep(RETRY_DELAY_MS)
       }
     }
