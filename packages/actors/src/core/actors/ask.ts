@@ -72,6 +72,7 @@ class AskHooks {
   onSettled: (() => void) | undefined = undefined
   isDetached = false
   onLateReply: ((value: unknown) => void) | undefined = undefined
+  listensAfterLoss = false
   /** Gets the receiver's answer after the ask has expired: its error, or undefined for a reply. */
   onLateAnswer: ((error: TroupeError | undefined) => void) | undefined = undefined
   onFailure: ((error: TroupeError) => void) | undefined = undefined
@@ -205,9 +206,11 @@ export class Ask extends TimerNode implements Asker {
     return hooks.followers.length === 1 && !hooks.isDetached
   }
 
-  /** Registers a listener for a reply that arrives after the deadline, the abort, or a failure for a loss. */
-  onLateReply(listener: (value: unknown) => void): void {
-    ;(this.#hooks ??= new AskHooks()).onLateReply = listener
+  /** Registers a listener for a reply that arrives after the deadline or the abort, and with `afterLoss` after a loss. */
+  onLateReply(listener: (value: unknown) => void, afterLoss = false): void {
+    const hooks = (this.#hooks ??= new AskHooks())
+    hooks.onLateReply = listener
+    hooks.listensAfterLoss = afterLoss
   }
   /**
    * For the error of an ask that has just expired in a backlog: resolves with the receiver's own error, which says whether
@@ -286,7 +289,7 @@ export class Ask extends TimerNode implements Asker {
       this.#rejectWith(error)
     }
     // The loss may have spared the message, so its reply can still arrive.
-    if (number >= 0 && this.#hooks?.onLateReply !== undefined && isLoss(error))
+    if (number >= 0 && this.#hooks?.listensAfterLoss === true && isLoss(error))
       this.core.asks.expectLate((this.#hooks.lateNumber = number), this)
   }
   #rejectWith(error: TroupeError): void {

@@ -77,9 +77,11 @@ export interface AskLimits {
   /** From a step, which may be repeated long after: returns what accompanies the key of a call that is sent now. */
   '~keyTerms'?: () => Pick<CallKey, 'age' | 'keepMs' | 'renewals'>
   /**
-   * Receives a reply that arrives after the deadline, an abort or a loss, to release what it holds. The value is not a copy.
+   * Receives a reply that arrives after the deadline or the abort, to release what it holds. The value is not a copy.
    */
   onLateReply?: (value: unknown) => void
+  /** If true, `onLateReply` also gets a reply that follows a loss. Not for a reply whose contents a retry may get again. */
+  '~listensAfterLoss'?: boolean
 }
 
 /** Troupe's own options, and the fields of a step, are inherited, so that a warning does not list them. */

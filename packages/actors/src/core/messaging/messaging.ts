@@ -225,7 +225,7 @@ export abstract class Messaging implements RefReceiver {
     ask.startedAt = this.platform.now()
     ask.until = ask.startedAt + (limits?.deadline ?? this.limits.askDeadline)
     ask.via = via
-    if (limits?.onLateReply !== undefined) ask.onLateReply(limits.onLateReply)
+    if (limits?.onLateReply !== undefined) ask.onLateReply(limits.onLateReply, limits['~listensAfterLoss'])
 
     // A nested ask ends with the ask that the current turn handles, unless a shield or `lasting` detaches it.
     const isShielded = extra?.waits?.hasShields && shieldOf(owner as Cell) !== undefined

@@ -60,7 +60,7 @@ export class HeldActor {
     for (let isRetry = false; ;) {
       const { losses } = core.peers
       try {
-        const limits = { deadline: until - core.platform.now(), lasting: true, onLateReply }
+        const limits = { deadline: until - core.platform.now(), lasting: true, onLateReply, '~listensAfterLoss': true }
         const message = await ref.bound(cell, limits).askCall({ handler: JOIN, args, key })
         if (message !== undefined) return this.#dialogue.receive(message as Message<Report>)
       } catch (error) {
