@@ -182,6 +182,40 @@ describe.for(PLACES)('a cancelled handler on %o', on => {
     }))
 })
 
+const prefetcher = behavior(import.meta, {
+  name: 'prefetcher',
+  state: () => ({}),
+  async stopping() {
+    await pause(1_000)
+  },
+  handlers: {
+    async prefetch(ctx, failsAfterMs: number) {
+      const { signal } = ctx
+      const work = pause(failsAfterMs).then(() => signal.throwIfAborted())
+      ctx.pipe(work, 'fetched')
+      await pause(1_000)
+    },
+    fetched: (_ctx, _result: void) => void notes.push('fetched'),
+  },
+  options: { prefetch: { cancellable: true } },
+})
+
+describe.for(['stays', 'stops', 'moves'])(
+  'piped work that a cancellation ends is no fault of an actor that %s',
+  how => {
+    test.for([500, 1_000, 1_005, 1_500, 2_500])('if the work fails after %i ms', failsAfterMs =>
+      staged(async sim => {
+        const ref = await sim.spawn(prefetcher, undefined, { on: thread(0) })
+        await expect(ref.with({ deadline: 200 }).ask.prefetch(failsAfterMs)).rejects.toThrow(/no reply/)
+        if (how === 'stops') await ref.stop()
+        if (how === 'moves') await ref.move(node('b'))
+        await sim.sleep(3_000)
+        expect(notes).toEqual([])
+      }),
+    )
+  },
+)
+
 let loading: Promise<void> | undefined
 const cache = behavior(import.meta, {
   name: 'cache',

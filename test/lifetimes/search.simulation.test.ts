@@ -34,7 +34,7 @@ const KNOWN_SEEDS = {
     4_354,
     4_753,
   ],
-  explicit: [48, 89, 137, 969, 2_989, 4_782, 13_943_358, 24_555_221, 26_803_166, 26_803_174],
+  explicit: [48, 89, 137, 969, 2_989, 4_782, 13_943_358, 24_555_221, 26_803_166, 26_803_174, 16_825_114],
   pipelines: [
     355, // a stage's prefetched values overfill its input when it returns them
     10, // a request reaches a source that loops over its service's input, if its reader has no signal

@@ -28,7 +28,8 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
   const context = (cell.context ??= core.contextOf(cell, undefined))
   const { address } = cell
   const incarnation = cell.extra?.endedIncarnations ?? 0
-  const isAway = (): boolean => cell.status === 'leaving' || cell.status === 'moved' || context.isEnded
+  const hasLeft = (): boolean => cell.status === 'leaving' || cell.status === 'moved'
+  const isAway = (): boolean => hasLeft() || context.isEnded
 
   const deliver = (value: unknown): void => {
     const results = [...args, value]
@@ -44,9 +45,10 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
     const error = wasCut ? asCut(cell, then, reason) : reason
     if (wasCut) rejectReplies(args, error as WorkCut)
     else if (isOverload(error)) rejectReplies(args, withRan(error, 'unknown') as Error)
-    if (isAway()) return core.calls.pipeFailed(address, incarnation, number, error)
     // Work that has taken the signal of a cancelled turn ends without a result, and without a fault.
-    if (pipes.end(cell, number) !== undefined && !isCancellation(error)) cell.fault(error, then, undefined)
+    if (isCancellation(error) && !hasLeft()) pipes.end(cell, number)
+    else if (isAway()) core.calls.pipeFailed(address, incarnation, number, error)
+    else if (pipes.end(cell, number) !== undefined) cell.fault(error, then, undefined)
   }
   const ended = promise.then(deliver).catch(fail)
   const number = pipes.begin(cell, then)
