@@ -6,6 +6,7 @@ import {
   type GoContext,
   goroutine,
   node,
+  type Later,
   type Receiver,
   type Ref,
   select,
@@ -182,6 +183,7 @@ describe.for(PLACES)('a cancelled handler on %o', on => {
     }))
 })
 
+let prefetching: Promise<void>
 const prefetcher = behavior(import.meta, {
   name: 'prefetcher',
   state: () => ({}),
@@ -191,11 +193,17 @@ const prefetcher = behavior(import.meta, {
   handlers: {
     async prefetch(ctx, failsAfterMs: number) {
       const { signal } = ctx
-      const work = pause(failsAfterMs).then(() => signal.throwIfAborted())
-      ctx.pipe(work, 'fetched')
+      prefetching = pause(failsAfterMs).then(() => signal.throwIfAborted())
+      ctx.pipe(prefetching, 'fetched')
       await pause(1_000)
     },
     fetched: (_ctx, _result: void) => void notes.push('fetched'),
+    share(ctx): Later<void> {
+      const reply = ctx.later<void>()
+      ctx.pipe(prefetching, 'answer', reply)
+      return reply
+    },
+    answer: (_ctx, reply: Later<void>, _result: void) => reply.resolve(),
   },
   options: { prefetch: { cancellable: true } },
 })
@@ -214,6 +222,21 @@ describe.for(['stays', 'stops', 'moves'])(
       }),
     )
   },
+)
+
+test.for(['stays', 'stops', 'moves'])('an ask that shares cancelled piped work fails at once, if the actor %s', how =>
+  staged(async sim => {
+    const ref = await sim.spawn(prefetcher, undefined, { on: thread(0) })
+    const first = ref.with({ deadline: 200 }).ask.prefetch(1_500)
+    const shared = ref.with({ deadline: 60_000 }).ask.share()
+    const failure = shared.then(() => 'no failure', String)
+    await Promise.allSettled([first, sim.sleep(1_100)])
+    if (how === 'stops') await ref.stop()
+    if (how === 'moves') await ref.move(node('b'))
+    expect(await msOf(sim, failure)).toBeLessThan(1_000)
+    expect(await failure).toContain("its caller's deadline has passed")
+    expect(notes).toEqual([])
+  }),
 )
 
 let loading: Promise<void> | undefined

@@ -44,7 +44,7 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
     const wasCut = endWork(work) && (context.hasInterrupted || isCut(reason))
     const error = wasCut ? asCut(cell, then, reason) : reason
     if (wasCut) rejectReplies(args, error as WorkCut)
-    else if (isOverload(error)) rejectReplies(args, withRan(error, 'unknown') as Error)
+    else if (isOverload(error) || isCancellation(error)) rejectReplies(args, withRan(error, 'unknown') as Error)
     // Work that has taken the signal of a cancelled turn ends without a result, and without a fault.
     if (isCancellation(error) && !hasLeft()) pipes.end(cell, number)
     else if (isAway()) core.calls.pipeFailed(address, incarnation, number, error)
