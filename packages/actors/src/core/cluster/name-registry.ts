@@ -11,6 +11,7 @@ import { nameKey } from '../behaviors/protocol.ts'
 import { NameTaken, NodeRefused } from '../errors.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import { runInBatches } from '../supervision/loss-backlog.ts'
+import { NameTombstones } from './name-tombstones.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** How often the registry reminds the nodes that have not reported their names. */
@@ -42,10 +43,13 @@ export class NameRegistry {
   readonly #cleared = new Set<number>()
   /** The entries of lost threads that wait for their probe. One that a caller needs is probed at once. */
   readonly #unprobed = new Map<string, Entry>()
+  /** In a cluster: the actors whose names have just been released. */
+  readonly #released: NameTombstones
   #cancelReminder: (() => void) | undefined
 
   constructor(core: ClusterThread) {
     this.#core = core
+    this.#released = new NameTombstones(() => core.platform.now())
   }
 
   /** Clears the table because the registry has moved. `isHere`: it has moved to this thread. */
@@ -121,6 +125,7 @@ export class NameRegistry {
   }
   release(name: string, address: Address): void {
     const key = keyOf(name, address)
+    if (this.#core.threadIds.self !== '') this.#released.add(address.id)
     if (this.#entries.get(key)?.address.equals(address) === true) this.#entries.delete(key)
   }
   /**
@@ -130,6 +135,8 @@ export class NameRegistry {
   passed(name: string, address: Address, from: number, to: number): void {
     const key = keyOf(name, address)
     const entry = this.#entries.get(key)
+    // The release comes from the actor's new process, so it may have overtaken this notice.
+    if (entry === undefined && this.#released.has(address.id)) return
     if (entry !== undefined && (entry.claimer !== from || !entry.address.equals(address))) return
     this.#entries.set(key, { name, address, claimer: to, isDoubtful: true })
     this.#core.calls.named(address, name)

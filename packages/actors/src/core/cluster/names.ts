@@ -12,6 +12,7 @@ import type { Address } from '../actors/address.ts'
 import { type BehaviorValue, notABehavior } from '../behaviors/definition.ts'
 import { InvalidCall, NameTaken, NodeRefused, SystemClosed } from '../errors.ts'
 import { keyOf, NameRegistry, nameTaken } from './name-registry.ts'
+import { NameTombstones } from './name-tombstones.ts'
 import { forgetNameAtHub, keepNameAtHub } from './names-at-hub.ts'
 import { NOT_HERE, RegistryClient, type RegistryCall, TAKEN_OVER } from './registry-client.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
@@ -53,6 +54,8 @@ export class Names {
   readonly #local = new Map<string, LocalName>()
   /** On the main thread of a node: the granted names by key, for lookups that need no registry. */
   readonly #localByKey = new Map<string, Address>()
+  /** On the main thread of a node: the named actors that have just stopped here, or left this process. */
+  readonly #tombstones: NameTombstones
   /** By actor id: transfers of a name to another node that the registry has not confirmed yet. */
   readonly #transfers = new Map<string, Promise<unknown>>()
   /**
@@ -64,6 +67,7 @@ export class Names {
     this.#core = core
     this.#client = new RegistryClient(core)
     this.#registry = new NameRegistry(core)
+    this.#tombstones = new NameTombstones(() => core.platform.now())
   }
 
   /** The thread to which this thread sends its name requests. */
@@ -112,16 +116,16 @@ export class Names {
   }
   /** Updates a name after its actor has moved from another node to this thread, or from here to another node. */
   moved(name: string, address: Address, to: number): void {
-    const { calls, stalls, directory, routes } = this.#core
+    const { calls, stalls, directory, routes, platform } = this.#core
     if (to < FIRST_REMOTE_THREAD) keepNameAtHub(this.#core, name, address)
     else forgetNameAtHub(this.#core, address)
-    if (this.#isMain) return this.movedBy(name, address, to)
+    if (this.#isMain) return this.movedBy(name, address, to, platform.now())
     const isHere = (): boolean => directory.at(routes.of(address)) !== undefined
     const direct = (): Promise<unknown> =>
       to < FIRST_REMOTE_THREAD
         ? this.#client.call(this.#claimCall(name, address, false, isHere))
         : this.#transfer(name, address, to)
-    stalls.unlessMainStalls(calls.ask(0, 'nameMoved', [name, refTo(address), to]), direct).catch(ignore)
+    stalls.unlessMainStalls(calls.ask(0, 'nameMoved', [name, refTo(address), to, platform.now()]), direct).catch(ignore)
   }
 
   async find(behavior: BehaviorValue, name: string): Promise<Address | undefined> {
@@ -222,16 +226,22 @@ export class Names {
       this.#registry.release(name, address)
       return undefined
     }
+    this.#tombstones.add(address.id)
     const here = (): void => this.#checkedRegistry.release(name, address)
     const isWanted = (): boolean => !this.#local.has(address.id)
     return this.#client
       .call({ operation: 'release', args: [name, refTo(address)], here, isWanted })
       .then(ignore, ignore)
   }
-  /** On the main thread: updates a name after its actor has moved to thread `to`, into or out of this process. */
-  movedBy(name: string, address: Address, to: number): void {
+  /** On the main thread: updates a name whose actor moved into or out of this process, to thread `to`, at time `at`. */
+  movedBy(name: string, address: Address, to: number, at: number): void {
+    // A main thread reads its lanes in turn, so it may have read of a later stop or departure on another thread.
+    if (this.#tombstones.isGoneSince(address.id, at)) return
     this.#forget(name, address)
-    if (to >= FIRST_REMOTE_THREAD) return void this.#transfer(name, address, to)
+    if (to >= FIRST_REMOTE_THREAD) {
+      this.#tombstones.add(address.id, at)
+      return void this.#transfer(name, address, to)
+    }
     this.#transfers.delete(address.id)
     const local: LocalName = { name, address, isGranted: true }
     this.#local.set(address.id, local)
@@ -291,7 +301,8 @@ export class Names {
 
   /** Handles another thread's request to register an actor's name. `isNew`: the actor has not had the name before. */
   claimBy(name: string, address: Address, isNew: boolean, from: number): void | Promise<void> {
-    if (from < FIRST_REMOTE_THREAD) return isNew ? this.#claimNew(name, address) : this.movedBy(name, address, from)
+    // A worker thread claims an old name only behind its `nameMoved` call, which has done the work.
+    if (from < FIRST_REMOTE_THREAD) return isNew ? this.#claimNew(name, address) : undefined
     this.#checkedRegistry.claim(name, address, isNew, this.#core.threadIds.mainOf(from))
   }
   /**

@@ -16,7 +16,9 @@ export const nameCalls = {
   release: byAll(['text', 'ref'], (core, [name, ref]: [string, ActorRef], from) =>
     core.names.releaseBy(name, ref.address, from),
   ),
-  nameMoved: byNode((core, [name, ref, to]: [string, ActorRef, number]) => core.names.movedBy(name, ref.address, to)),
+  nameMoved: byNode((core, [name, ref, to, at]: [string, ActorRef, number, number]) =>
+    core.names.movedBy(name, ref.address, to, at),
+  ),
   /** To the name registry: a named actor of the sending process moves to another node. */
   namePassed: byAll(['text', 'ref', 'thread'], (core, [name, ref, to]: [string, ActorRef, ThreadNumber], from) =>
     core.names.passedBy(name, ref.address, from, to.number),
