@@ -36,6 +36,10 @@ test('a candidate that was restored and has caught up does not wait for a voter 
   expect(() => run(15_032_891, { isQuiescent: true })).not.toThrow()
 })
 
+test('a run does not damage the only disk that knows a change of voters, if its replica crashes as it replies', () => {
+  expect(() => run(6_181_906, { isQuiescent: true })).not.toThrow()
+})
+
 test('the same seed is the same run', () => expect(run(7)).toEqual(run(7)))
 
 test.each<[string, RunOptions]>([

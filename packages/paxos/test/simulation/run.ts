@@ -267,7 +267,7 @@ class Faults {
       // who votes now is not known where there was no answer: nothing more is changed in this run
       if (kind !== 'changed') return
       this.#voters = voters
-      this.#epoch = Math.max(this.#epoch, ...this.#there.map(host => host.replica?.status.epoch ?? 0))
+      this.#epoch = this.#world.epoch
       this.#isChanging = false
     })
   }

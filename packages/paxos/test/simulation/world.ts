@@ -156,6 +156,7 @@ export class Host {
     for (const effect of effects) {
       if (effect.do === 'persist' || effect.do === 'snapshot') this.image = stored(this.image, effect)
       if (effect.do === 'snapshot') this.#world.sameSnapshot(effect.snapshot)
+      if (effect.do === 'members') this.#world.epoch = Math.max(this.#world.epoch, effect.members.epoch)
     }
     this.#check()
     this.medium.perform(effects)
@@ -229,6 +230,8 @@ export class World {
   failed: (host: Host) => void = () => {}
   lost: (host: Host) => void = () => {}
   damages = 0
+  /** The latest epoch that any replica has entered, even if it has crashed since. */
+  epoch = 0
   readonly #chosen: string[] = []
   readonly #snapshots = new Map<number, string>()
 
