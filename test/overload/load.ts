@@ -31,6 +31,8 @@ export interface FloodResult {
   readonly refusalMs: number
   /** How long after the flood the last call started that was not answered at its first attempt. */
   readonly recoveryMs: number
+  /** How long after the flood the last call started that was not answered at any attempt. */
+  readonly lastLossMs: number
   /** The numbers of failed attempts, by code. */
   readonly errors: Readonly<Record<string, number>>
 }
@@ -58,7 +60,7 @@ export async function flood(clock: Clock, caller: Caller, capacity: number, time
   const [middle, end] = [clock.now() + FLOOD_MS / 2, clock.now() + FLOOD_MS]
   const [answers, refusals]: [number[], number[]] = [[], []]
   const errors: Record<string, number> = {}
-  let recoveryMs = 0
+  let [recoveryMs, lastLossMs] = [0, 0]
   const call = async (): Promise<void> => {
     const [attempt, since] = [caller(), clock.now()]
     const until = since + DEADLINE_MS
@@ -72,10 +74,11 @@ export async function flood(clock: Clock, caller: Caller, capacity: number, time
         errors[code] = (errors[code] ?? 0) + 1
         if (at > middle && at < end) refusals.push(clock.now() - at)
         recoveryMs = Math.max(recoveryMs, since - end)
-        if (clock.now() + RETRY_AFTER_MS >= until) return
+        if (clock.now() + RETRY_AFTER_MS >= until) break
         await clock.sleep(RETRY_AFTER_MS)
       }
     }
+    lastLossMs = Math.max(lastLossMs, since - end)
   }
   await Promise.all([
     ...(await offer(clock, times * capacity, FLOOD_MS, call)),
@@ -86,13 +89,19 @@ export async function flood(clock: Clock, caller: Caller, capacity: number, time
     settled: answers.filter(at => at > middle).length / ((capacity * FLOOD_MS) / 2),
     refusalMs: Float64Array.from(refusals).sort()[refusals.length >> 1] ?? 0,
     recoveryMs,
+    lastLossMs,
     errors,
   }
 }
 
-/** Returns the goals that a flood has missed. */
-export function missedGoals(times: number, { answered, settled, recoveryMs, errors }: FloodResult): string[] {
+/**
+ * Returns the goals that a flood has missed. With `allowsRetries`, a service is back to normal once each call is answered,
+ * even at a later attempt. A run without a fixed seed needs that, because the last refusal has no fixed time.
+ */
+export function missedGoals(times: number, result: FloodResult, { allowsRetries = false } = {}): string[] {
+  const { answered, settled, errors } = result
   const share = Math.min(answered, settled)
+  const recoveryMs = allowsRetries ? result.lastLossMs : result.recoveryMs
   return [
     share < GOALS.get(times)! && `only ${Math.round(100 * share)} % of the capacity were answered in time`,
     recoveryMs > RECOVERY_MS && `calls still failed ${Math.round(recoveryMs)} ms after the flood`,

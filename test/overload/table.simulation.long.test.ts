@@ -1,8 +1,9 @@
 // Each host keeps answering under a sudden flood, and is back to normal soon. `pnpm chaos overload` runs the same table
 // on real processes.
+import { simulate } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
-import { GOALS, missedGoals } from './load.ts'
-import { floodCell, runCell } from './simulated.ts'
+import { flood, GOALS, missedGoals } from './load.ts'
+import { floodCell, OPTIONS, runCell } from './simulated.ts'
 import { SLOW_ROW_MS, SUBJECTS } from './subjects.ts'
 
 for (const name of Object.keys(SUBJECTS))
@@ -18,6 +19,19 @@ for (const name of ['transaction-few', 'transaction-warm', 'transaction-cold'])
       test(`${name} by ${way} at ${times} times the capacity of a slow store`, async () => {
         expect(await runCell(name, way, times, SLOW_ROW_MS)).toEqual([])
       })
+
+// With seed 98, a call is refused that starts 5.9 s after the flood.
+for (let seed = 91; seed <= 100; seed++)
+  test(`stored-warm answers each call soon after a flood, if need be at a retry (seed ${seed})`, async () => {
+    const result = await floodCell('stored-warm', 'ref', 10, { rowMs: SLOW_ROW_MS, seed })
+    expect(missedGoals(10, result, { allowsRetries: true })).toEqual([])
+  })
+
+test('a service that goes on refusing after a flood misses its goal, even if retries are allowed', async () => {
+  const refuse = (): Promise<never> => Promise.reject(Object.assign(new Error('full'), { code: 'mailbox-full' }))
+  const result = await simulate(1, sim => flood(sim, () => refuse, 0.02, 3), OPTIONS)
+  expect(missedGoals(3, result, { allowsRetries: true })).toContainEqual(expect.stringContaining('calls still failed'))
+})
 
 // The second half of such a flood has room for only 25 replies, so one seed says little. Behind a door, three threads
 // start transactions at once, which then need more time than shedding may leave them

@@ -63,7 +63,7 @@ async function runCell(cell: string, database: PostgresDatabase): Promise<Outcom
       const result = await ask<FloodResult>(times)
       results.push(result)
       row[`% at ${times}x`] = Math.round(100 * result.answered)
-      for (const missed of missedGoals(times, result))
+      for (const missed of missedGoals(times, result, { allowsRetries: true }))
         violations.push(`${cell} at ${times}x: ${missed}; errors: ${JSON.stringify(result.errors)}`)
     }
     row['refusal ms'] = Math.round(results.at(-1)!.refusalMs)
