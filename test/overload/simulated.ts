@@ -30,10 +30,12 @@ interface CellOptions {
   /** How many callers measure the capacity. */
   readonly clients?: number
   readonly seed?: number
+  /** The multiple of a flood that comes first, and whose calm end leads straight into the measured one. */
+  readonly earlierTimes?: number
 }
 
 export function floodCell(name: string, way: string, times: number, cell: CellOptions): Promise<FloodResult> {
-  const { rowMs, threads, clients, seed = 1 } = cell
+  const { rowMs, threads, clients, seed = 1, earlierTimes } = cell
   const subject = SUBJECTS[name]!
   const run = async (sim: Simulation, ...others: Simulation[]): Promise<FloodResult> => {
     for (const system of [sim, ...others]) system.on('storeChanged', () => {}).on('fault', () => {})
@@ -51,7 +53,7 @@ export function floodCell(name: string, way: string, times: number, cell: CellOp
       }
     }
     const capacity = await capacityOf(sim, caller, clients)
-    await sim.sleep(5_000)
+    await (earlierTimes === undefined ? sim.sleep(5_000) : flood(sim, caller, capacity, earlierTimes))
     return await flood(sim, caller, capacity, times)
   }
   const options = { ...OPTIONS, threads: threads ?? subject.threads ?? 1 }

@@ -20,6 +20,13 @@ for (const name of ['transaction-few', 'transaction-warm', 'transaction-cold'])
         expect(await runCell(name, way, times, SLOW_ROW_MS)).toEqual([])
       })
 
+// After a calm, the gate's first burst is too large for this store. With seeds 28 and 29, that costs up to half of the replies.
+for (let seed = 21; seed <= 30; seed++)
+  test(`transaction-warm keeps answering in a second flood (seed ${seed})`, async () => {
+    const result = await floodCell('transaction-warm', 'door', 10, { rowMs: SLOW_ROW_MS, seed, earlierTimes: 3 })
+    expect(Math.min(result.answered, result.settled)).toBeGreaterThanOrEqual(GOALS.get(10)!)
+  })
+
 // With seed 98, a call is refused that starts 5.9 s after the flood.
 for (let seed = 91; seed <= 100; seed++)
   test(`stored-warm answers each call soon after a flood, if need be at a retry (seed ${seed})`, async () => {
