@@ -156,8 +156,7 @@ export class Execution {
 
   /** Ends an open call. Returns true if the function reacts: then let the microtasks run. Call `advance` next. */
   settle(call: Call, entry: JournalEntry): boolean {
-    this.open.delete(call.id)
-    this.unseen.delete(call)
+    this.#close(call)
     this.#rememberUndo(call, entry)
     if (this.#isClosing) {
       if ((call.isProtected || this.#isUnawaited(call)) && entry.error !== undefined && entry.status !== 'cancelled')
@@ -185,6 +184,18 @@ export class Execution {
     if (this.undoingFor === undefined) this.outcome = this.#end as RunOutcome
     else if (this.#undos.length === 0) this.outcome = { error: toStored(this.undoingFor) }
     else this.#undos.pop()!()
+  }
+
+  /**
+   * Ends the function of a cancelled run if its journal's next entry shows that it had ended here. A bug may have ended
+   * it, and code that fixes the bug would go further.
+   */
+  followCancelledEnd({ kind, status }: JournalEntry): void {
+    if (!this.#facts.isCancelled() || (kind !== 'undo' && status !== 'abandoned')) return
+    this.#end ??= { error: Cancelled() }
+    // An undo starts only when no call is open, so the run has never made those that are open now.
+    for (const call of kind === 'undo' ? this.open.values() : []) if (call.kind !== 'undo') this.#close(call)
+    this.advance()
   }
 
   /** Decides on an open call. `'cancel'` waits for its attempt or child to end, and `'abandon'` does not. */
@@ -275,6 +286,11 @@ export class Execution {
     this.open.set(id, call)
     this.unseen.add(call)
     this.#unheard.onCall(call)
+  }
+
+  #close(call: Call): void {
+    this.open.delete(call.id)
+    this.unseen.delete(call)
   }
 
   #call(name: string, request: Request): Promise<never> {
