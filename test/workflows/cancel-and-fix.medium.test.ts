@@ -34,7 +34,7 @@ const RESTS: Record<string, (ctx: Ctx, bug: () => Promise<void>) => Promise<unkn
         await act(ctx, 'ship')
       }),
     ]),
-  'a clean-up': (ctx, bug) => ctx.sleep(DAY).finally(() => bug().then(() => act(ctx, 'apologize'))),
+  'a clean-up': (ctx, bug) => ctx.sleep(DAY).catch(() => bug().then(() => act(ctx, 'apologize'))),
 }
 const BUGS: Record<string, () => Promise<void>> = {
   'an error': () => Promise.reject(new TypeError('a bug')),
@@ -67,16 +67,42 @@ for (const [kind, bug] of Object.entries(BUGS))
 test('a cancelled run that has given up a sleep, and still waits for its child, is undone after a fix', () =>
   inWorld(async world => {
     const code = (hasBug: boolean) => async (ctx: Ctx) => {
-      const fail = (): void => {
+      const ship = async (): Promise<void> => {
         if (hasBug) throw new TypeError('a bug')
+        await act(ctx, 'ship')
       }
-      await Promise.all([ctx.child(part, undefined), ctx.sleep(DAY), ctx.sleep(500).then(fail)])
-      await act(ctx, 'ship')
+      await Promise.all([ctx.child(part, undefined), ctx.sleep(DAY), ctx.sleep(500).then(ship)])
     }
     deployed.part = ctx => bookAndPay(ctx, world).then(() => ctx.sleep(DAY))
     deployed.job = code(true)
     await world.run().ask.start()
     await world.reach(isStuck)
+    await world.run().ask.cancel()
+    await world.sleep(UNDO_MS / 2)
+    deployed.job = code(false)
+    await world.crash()
+    await world.sleep(120_000)
+    expect(await world.run().ask.status()).toMatchObject({ status: 'cancelled' })
+    expect(done).toEqual(['book', 'pay', 'undo pay', 'undo book'])
+    // Other code could not replay a journal with a call that only the fix makes.
+    expect((await world.run().ask.timeline()).map(({ name }) => name)).not.toContain('ship')
+  }))
+
+test('a fix starts no half of a clean-up in a cancelled run that has already ended', () =>
+  inWorld(async world => {
+    const code = (hasBug: boolean) => async (ctx: Ctx) => {
+      void ctx.child(part, undefined).catch(() => {})
+      await ctx.receive('never').catch(async () => {
+        void ctx.sleep(DAY)
+        if (hasBug) throw new TypeError('a bug')
+        await act(ctx, 'lock')
+        await act(ctx, 'unlock')
+      })
+    }
+    deployed.part = ctx => bookAndPay(ctx, world).then(() => ctx.sleep(DAY))
+    deployed.job = code(true)
+    await world.run().ask.start()
+    await world.sleep(2_000)
     await world.run().ask.cancel()
     await world.sleep(UNDO_MS / 2)
     deployed.job = code(false)

@@ -21,6 +21,7 @@ import {
   describeCall,
   fromStored,
   idempotencyKeyOf,
+  type Journal,
   type JournalEntry,
   keyOfCall,
   type RunOutcome,
@@ -187,14 +188,16 @@ export class Execution {
   }
 
   /**
-   * Ends the function of a cancelled run if its journal's next entry shows that it had ended here. A bug may have ended
-   * it, and code that fixes the bug would go further.
+   * Ends the function of a cancelled run if `next` shows that it had ended here, and drops the calls that the run has
+   * never made. A bug may have ended it, and code that fixes the bug goes further.
    */
-  followCancelledEnd({ kind, status }: JournalEntry): void {
-    if (!this.#facts.isCancelled() || (kind !== 'undo' && status !== 'abandoned')) return
+  followCancelledEnd(next: JournalEntry, journal: Journal): void {
+    const hasGoneFurther =
+      next.kind === 'undo' ? this.undoingFor === undefined : next.status === 'abandoned' && !this.#isClosing
+    if (!hasGoneFurther || !this.#facts.isCancelled()) return
     this.#end ??= { error: Cancelled() }
-    // An undo starts only when no call is open, so the run has never made those that are open now.
-    for (const call of kind === 'undo' ? this.open.values() : []) if (call.kind !== 'undo') this.#close(call)
+    const made = new Set([...journal.ended, ...journal.open].map(keyOfCall))
+    for (const call of this.open.values()) if (!made.has(call.id)) this.#close(call)
     this.advance()
   }
 

@@ -34,7 +34,7 @@ export async function replay(
   execution.advance()
   for (const entry of journal.ended) {
     if (execution.fault !== undefined) return execution.fault
-    execution.followCancelledEnd(entry)
+    execution.followCancelledEnd(entry, journal)
     const call = execution.open.get(keyOfCall(entry))
     // the function of an abandoned call had ended, so a function that still runs is other code
     if (call === undefined || (entry.status === 'abandoned' && !execution.isClosing)) return mismatch(execution, entry)
@@ -42,7 +42,7 @@ export async function replay(
     execution.advance()
   }
   if (execution.fault !== undefined) return execution.fault
-  for (const entry of journal.open) execution.followCancelledEnd(entry)
+  for (const entry of journal.open) execution.followCancelledEnd(entry, journal)
   const missing = journal.open.find(entry => !execution.open.has(keyOfCall(entry)))
   return missing === undefined ? undefined : mismatch(execution, missing)
 }
