@@ -31,16 +31,21 @@ describe('who is there', () => {
   test('all nodes know each other, each with itself first', async () => {
     const names = (all: { node: string; state: string; self: boolean }[]) =>
       all.map(one => [one.node, one.state, one.self])
-    expect(names(cluster.a.nodes())).toEqual([
-      ['a', 'up', true],
-      ['b', 'up', false],
-      ['c', 'up', false],
-    ])
-    expect(names(await cluster.get('c').order('nodes', 'nodes'))).toEqual([
-      ['c', 'up', true],
-      ['a', 'up', false],
-      ['b', 'up', false],
-    ])
+    // The news that a node is up can reach the others after it has started.
+    await expect
+      .poll(() => names(cluster.a.nodes()))
+      .toEqual([
+        ['a', 'up', true],
+        ['b', 'up', false],
+        ['c', 'up', false],
+      ])
+    await expect
+      .poll(async () => names(await cluster.get('c').order('nodes', 'nodes')))
+      .toEqual([
+        ['c', 'up', true],
+        ['a', 'up', false],
+        ['b', 'up', false],
+      ])
   })
 })
 
