@@ -84,7 +84,7 @@ test('tells arrive if a script closes right behind them', async () => {
 test('such a node runs its own actors, and takes none from other nodes', async () => {
   await using web = await start('web', false)
   expect(await (await web.spawn(located)).ask.node()).toBe('web')
-  await expect.poll(() => server.nodes().find(({ id }) => id.startsWith('web~'))?.state).toBe('up')
+  await expect.poll(() => server.nodes().find(member => member.node === 'web')?.state).toBe('up')
   await expect(server.spawn(located, undefined, { on: node('web') })).rejects.toThrow('has hosts: false')
   await expect((await server.spawn(located)).move(node('web'))).rejects.toThrow('has hosts: false')
 })

@@ -22,7 +22,7 @@ test('to other threads and nodes, through a forward, and from a door', async () 
   const cluster = `trace-headers-${process.pid}`
   await using a = await createSystem({ threads: 1, tracing, node: { name: 'a', cluster } })
   await using _b = await createSystem({ threads: 0, tracing, node: { name: 'b', cluster, join: ['a'] } })
-  await expect.poll(() => a.nodes().find(({ id }) => id.startsWith('b~'))?.state).toBe('up')
+  await expect.poll(() => a.nodes().find(member => member.node === 'b')?.state).toBe('up')
   const far = await a.spawn(follower, undefined, { on: node('b') })
   const near = await a.spawn(follower, far, { on: thread(1) })
   // each length of the tail, as frames consist of whole words

@@ -201,7 +201,7 @@ test('from node to node, there and back', async () => {
 
 test('a node that follows nothing handles the messages all the same', async () => {
   const plain = await createSystem({ threads: 0, node: { name: 'c', cluster, join: ['a'] } })
-  await expect.poll(() => system.nodes().find(({ id }) => id.startsWith('c~'))?.state).toBe('up')
+  await expect.poll(() => system.nodes().find(member => member.node === 'c')?.state).toBe('up')
   const there = await system.spawn(follower, last, { on: node('c') })
   const found = await system.spawn(follower, there, { on: thread(1) })
   const sent = (all: Seen[]): boolean => all.filter(({ kind }) => kind === 'producer').length === 2
