@@ -12,7 +12,7 @@ const released = JSON.parse(readFileSync(new URL('released.json', import.meta.ur
 /** A renamed field is missing from every run. A message that depends on timing may be missing from one. */
 const MAX_RUNS = 3
 /** What the last release sends only for still older ones, and does not read itself. Empty this at each release. */
-const DROPPED_FIELDS = ['isNaming', 'canBeLed']
+const DROPPED_FIELDS: string[] = []
 
 test('calls between threads, and classes with an encoding of their own, keep their numbers', () => {
   const { calls, kinds } = tables()

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Release } from './membership-world.ts'
 
 /** `PREVIOUS` of test/mixed/releases.ts. */
-const COMMIT = 'bf66c45'
+const COMMIT = '6d436b3'
 /** Why it cannot be had. */
 export const NO_HISTORY = `${COMMIT} is not in the history of this clone: fetch all of it (git fetch --unshallow)`
 
