@@ -1,6 +1,7 @@
 // Replicated keys that meet a frozen node, a partition, or a call at the moment when they fall asleep.
 import { type AnyRef, behavior, type Ref } from '@troupe/actors'
-import { type Sealed, unseal } from '@troupe/actors/hosting'
+import type { Sealed } from '@troupe/actors/hosting'
+import { unseal } from '@troupe/actors/internal'
 import type { Simulation } from '@troupe/actors/testing'
 import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'

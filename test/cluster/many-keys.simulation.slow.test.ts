@@ -1,6 +1,7 @@
 // Many keys of `sharded(replicated(b))` with disks: what a key costs, how keys affect each other, and how they sleep.
 import { behavior, event, type Ref } from '@troupe/actors'
-import { type Sealed, unseal } from '@troupe/actors/hosting'
+import type { Sealed } from '@troupe/actors/hosting'
+import { unseal } from '@troupe/actors/internal'
 import { judge, type Operation, register, type SimulatedNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicas, replicated, type ReplicatedOptions, stale } from '@troupe/paxos'

@@ -21,7 +21,7 @@ test('docs/reference/errors.md names every error class with its code', () => {
 })
 
 test('the pages about hosts name all that @troupe/actors/hosting exports', () => {
-  const source = read('packages/actors/src/hosting/index.ts').replaceAll(/\/\*\* @deprecated .*\n.*\n/g, '')
+  const source = read('packages/actors/src/hosting/index.ts')
   const lists = [...source.matchAll(/^export (?:type )?\{([^}]+)\}/gm)]
   const names = lists.flatMap(([, list]) => list!.replaceAll(/\btype |\w+ as /g, '').match(/\w+/g)!)
   expect(names.length).toBeGreaterThan(30)

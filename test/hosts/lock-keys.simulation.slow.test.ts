@@ -1,6 +1,6 @@
 // The lock server of a key ends no lease early, and frees each in time, when its actor is idle, moves or is lost.
 import { behavior, type Ref } from '@troupe/actors'
-import { simulatedTime } from '@troupe/actors/hosting'
+import { simulatedTime } from '@troupe/actors/internal'
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'

@@ -1,6 +1,6 @@
 // `groupOf(ctx)`: a key reaches the other keys of its group, whatever hosts it.
 import { behavior, type Context, type Hosted, type Keyed, type Ref, wrapper } from '@troupe/actors'
-import { targetOf } from '@troupe/actors/hosting'
+import { targetOf } from '@troupe/actors/internal'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type AnyBehavior, behavior, createSystem, wrapper } from '@troupe/actors'
 import { inspect } from '@troupe/actors/dashboard'
-import { declareTraits, expendable, targetOf } from '@troupe/actors/hosting'
+import { declareTraits } from '@troupe/actors/hosting'
+import { targetOf } from '@troupe/actors/internal'
 import '@troupe/actors/nats'
 import { lockServer } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
@@ -16,7 +17,7 @@ const handlers = { submit: () => 1, report() {}, answers() {}, join() {} }
 const named = (name: string) => behavior(import.meta, { name, state: () => mergeable({ n: counter() }), handlers })
 const wrapperNamed = (name: string) =>
   wrapper(import.meta, { name, state: () => ({}), around: (_ctx, call, next) => next(call) })
-const [cart, note, legacy] = [named('cart'), named('note'), named('legacy')]
+const [cart, note] = [named('cart'), named('note')]
 const NAMES = [
   ...['shard', 'replica', 'replicated', 'event store', 'lock server', 'shard gateway', 'shard steward', 'shard proxy'],
   ...[
@@ -78,18 +79,6 @@ test.for(['event store', 'shard gateway', 'keeper of replicas'])('hosts that go 
   await using system = await createSystem({ threads: 0, dataDir, node: { name: 'a' } })
   const keys = await system.spawn(sharded(replicated(one, { replicas: 1 }), { name: 'keys' }))
   expect(await keys.at('ann').ask.submit()).toBe(1)
-})
-
-test('a deprecated declaration holds for its name', async () => {
-  // oxlint-disable-next-line typescript/no-deprecated -- released hosts call it
-  expendable('legacy', ['submit'])
-  await using system = await createSystem({ threads: 0 })
-  const letter = new Promise(resolve => system.on('deadLetter', resolve))
-  const ref = await system.spawn(legacy)
-  await ref.stop()
-  ref.tell.submit()
-  ref.tell.report()
-  expect(await letter).toMatchObject({ method: 'report' })
 })
 
 test('traits need a definition, and known names', () => {

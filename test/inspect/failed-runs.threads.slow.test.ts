@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { behavior, createSystem, refusal, type System } from '@troupe/actors'
-import { connect, dashboard, type Inspector, type RunsQuery } from '@troupe/actors/dashboard'
+import { connect, dashboard, type Inspector, type ViewQuery } from '@troupe/actors/dashboard'
 import { persistent, queueOf, workflow } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -64,7 +64,7 @@ async function problems(): Promise<string[]> {
   const all = (await inspector.view('problems')).problems.filter(({ subject }) => subject.kind === 'run')
   return all.map(({ severity, text }) => `${severity}: ${text.split(', such as')[0]}`).toSorted()
 }
-async function pages(query: RunsQuery): Promise<string[]> {
+async function pages(query: ViewQuery<'runs'>): Promise<string[]> {
   const { runs, next } = await inspector.view('runs', { group: 'order', limit: 2, ...query })
   return [runs.map(({ key }) => key).join(' '), ...(next === null ? [] : await pages({ ...query, after: next }))]
 }

@@ -4,13 +4,15 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createSystem, type System } from '@troupe/actors'
-import { inspect, type Inspector, type LinkRow, type View } from '@troupe/actors/dashboard'
+import { inspect, type Inspector, type ViewName, type ViewResult } from '@troupe/actors/dashboard'
 import { persistent, postgres } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasPostgres, PostgresServer, sql, viaPort } from '../../packages/actors/test/fixtures/postgres-server.ts'
 import { TcpProxy } from '../../packages/actors/test/fixtures/tcp-proxy.ts'
 import { order, subscription } from '../fixtures/shop.ts'
+
+type LinkRow = ViewResult<'nodes'>['nodes'][number]['links'][number]
 
 const patient = { timeout: 30_000, interval: 200 }
 /** What `connect` gives a view. */
@@ -58,7 +60,7 @@ describe.skipIf(!hasPostgres)('with PostgreSQL', () => {
 
   const links = async (): Promise<LinkRow[]> => (await inspector.view('nodes')).nodes.flatMap(node => node.links)
   const problems = async (): Promise<string[]> => (await inspector.view('problems')).problems.map(({ kind }) => kind)
-  const storeViews = (): Promise<View[]> =>
+  const storeViews = (): Promise<ViewResult<ViewName>[]> =>
     Promise.all([
       inspector.view('problems'),
       inspector.view('stored'),

@@ -1,7 +1,7 @@
 // Each sickness of a cluster is found by the view `problems`, and mended by an action on the subject that it names.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { connect, type Inspector, type ProblemKind, type Subject } from '@troupe/actors/dashboard'
+import { connect, type Inspector, type ViewResult } from '@troupe/actors/dashboard'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { HOT_PRODUCT } from '../fixtures/shop.ts'
 import { type SickCluster, startSickCluster } from '../fixtures/sick-cluster.ts'
@@ -14,6 +14,10 @@ beforeAll(async () => {
   inspector = connect(cluster)
 }, 120_000)
 afterAll(() => cluster.close())
+
+type Problem = ViewResult<'problems'>['problems'][number]
+type ProblemKind = Problem['kind']
+type Subject = Problem['subject']
 
 const subjectsOf = async (kind: ProblemKind): Promise<Subject[]> =>
   (await inspector.view('problems')).problems.filter(one => one.kind === kind).map(({ subject }) => subject)

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { dashboard, type ProblemsView } from '@troupe/actors/dashboard'
+import { dashboard, type ViewResult } from '@troupe/actors/dashboard'
 import { gateway, serve } from '@troupe/actors/http'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type SickCluster, startSickCluster } from '../fixtures/sick-cluster.ts'
@@ -36,7 +36,7 @@ async function shell(line: string, input = ''): Promise<Ended> {
 }
 const stdoutOf = async (line: string): Promise<string> => (await shell(line)).stdout
 async function problemKinds(): Promise<string[]> {
-  const { problems } = JSON.parse(await stdoutOf('troupe problems --json')) as ProblemsView
+  const { problems } = JSON.parse(await stdoutOf('troupe problems --json')) as ViewResult<'problems'>
   return problems.map(({ kind }) => kind)
 }
 

@@ -24,9 +24,6 @@ const WITHOUT_ROW = {
   'returns plain data or nothing': `ALL backup backupStore codec copyStore countKeys declareRefusals deleteRuns
     fencingToken findKeys forget forwarded importActors keyOf keysOf postgresSchema readReplicated remind retryRuns select
     transaction trySelect`,
-  'is deprecated here, and for the authors of hosts': `Enactment announce behaviorNamed bereft clock composed direct hosted
-    hostedAs isGone keyed lasting lifeOf openHosted patience routes seal sealedFrom sites slotOf spawnRoot surroundings
-    tellOnce unpipe unseal withKey`,
 }
 const isErrorClass = (value: unknown): boolean =>
   typeof value === 'function' && (value.prototype instanceof Error || 'is' in value)

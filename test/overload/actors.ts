@@ -1,6 +1,6 @@
 // Actors that can do few calls a second, and need no processor for it, in a simulation or on real threads.
 import { type AnyRef, behavior, type Ref } from '@troupe/actors'
-import { simulatedTime } from '@troupe/actors/hosting'
+import { simulatedTime } from '@troupe/actors/internal'
 import { transaction, workflow, type WorkflowContext } from '@troupe/actors/persistent'
 import { type lockServer, mutex } from '@troupe/lock'
 import { counter, mergeable } from '@troupe/ring/mergeable'

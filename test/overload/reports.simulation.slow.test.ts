@@ -1,7 +1,7 @@
 // What an operator sees of overload and of endless retries. The reason `memory` needs a real heap, so it is in
 // persistent/full-heap.threads.slow.test.ts.
 import { event, offload } from '@troupe/actors'
-import { retryLog } from '@troupe/actors/hosting'
+import { retryLog } from '@troupe/actors/internal'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connect, type Inspector, type MessageRow } from '@troupe/actors/dashboard'
+import { connect, type Inspector, type ViewResult } from '@troupe/actors/dashboard'
 import { beforeEach, expect, test } from 'vitest'
 import { forkForTest, type TestProcess } from '../harness/processes.ts'
 
@@ -43,7 +43,7 @@ test('a message that ends its thread is listed as overdue, and is discarded with
     (await Array.fromAsync(inspector.logs({ follow: false }))).filter(({ text }) => /thread \d+ has ended/.test(text))
       .length
   await expect.poll(losses, patient).toBeGreaterThan(1)
-  const overdue = async (): Promise<MessageRow[]> => {
+  const overdue = async (): Promise<ViewResult<'messages'>['messages']> => {
     const { messages, at } = await inspector.view('messages')
     return messages.filter(({ tries, due }) => tries === 0 && due < at)
   }

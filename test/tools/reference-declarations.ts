@@ -59,7 +59,7 @@ export function entryOf(of: string): Source {
 /** Types whose members are not repeated where another one extends them: its comment says so. */
 const KNOWN = new Set(['NodeOptions', 'System', 'SystemOptions', 'SimulationOptions'])
 
-/** All names that a package's main entry exports, but for those that are deprecated as a whole. */
+/** All names that a package's main entry exports. */
 export function exportsOf(of: string): string[] {
   return entryOf(of).body.flatMap(node => {
     if (node.type !== 'ExportNamedDeclaration') return []
@@ -96,7 +96,7 @@ export function docAt({ text, path }: Source, at: number, what: string): Doc {
   if (begin < 0) throw new Error(`${path}: '${what}' is public and needs a comment /** … */ that says what it is`)
   const lines = before.slice(begin + 3, -2).split('\n')
   const whole = lines.map(line => line.replace(/^\s*\* ?/, '')).join('\n')
-  const [said = '', ...tags] = whole.split(/\s@(?=default\b|throws\b|deprecated\b)/)
+  const [said = '', ...tags] = whole.split(/\s@(?=default\b|throws\b)/)
   const usual = tags.find(tag => tag.startsWith('default ')) ?? ''
   const paragraphs = said.trim().split(/\n\s*\n/)
   if (said.trim() === '') throw new Error(`${path}: the comment of '${what}' does not say what it is`)

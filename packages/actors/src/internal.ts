@@ -1,31 +1,29 @@
 // @troupe/actors/internal: what only Troupe's own packages need. Any release may change or remove these names.
-//
-// Invariant: a name that @troupe/actors/hosting has released stays there too.
+export { type Layer, layersOf } from './api/wrapper.ts'
 export { backoffMs } from './client/backoff.ts'
-export { unsealReceived } from './hosting/large-values.ts'
-export { ownCodec } from './core/values/sendable.ts'
-export { foldersIn } from './disk/folders-in.ts'
-export { type LockHolder, lockHolderOf, unowned } from './hosting/detached.ts'
-export {
-  isDrained,
-  isMember,
-  isStoppingAll,
-  nodesWithCode,
-  plannedNodes,
-  zoneOfNode,
-} from './hosting/nodes/node-facts.ts'
-export {
-  carriedKeys,
-  fetchKeys,
-  type FetchOutcome,
-  isCarried,
-  isPackedForBatches,
-  MAX_BATCH_KEYS,
-} from './hosting/keys/key-moves.ts'
-export { openTurnOf } from './hosting/keys/local-actor.ts'
-export { type Permit, Semaphore } from './hosting/overload/semaphore.ts'
+export { warnOfOptions } from './client/option-warnings.ts'
 export { refExpander, refShortener } from './core/moving/ref-lists.ts'
-export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
+export { supports } from './core/peers/release.ts'
+export { ownCodec } from './core/values/sendable.ts'
+export { packStored } from './disk/batch.ts'
+export { dataPath } from './disk/data-path.ts'
+export type { Disk, DiskFile } from './disk/disk.ts'
+export { foldersIn } from './disk/folders-in.ts'
+export { namedFolder } from './disk/named-folder.ts'
+export { pendingRecovery } from './disk/pending-recovery.ts'
+export { type RecoveryRole, recoveryRole } from './disk/recovery-record.ts'
+export { copyDataDirs, type DataCopy } from './hosting/data-copy.ts'
+export {
+  clockOf,
+  localNodeOf,
+  type LockHolder,
+  lockHolderOf,
+  simulatedTime,
+  stateOf,
+  trackLock,
+  unowned,
+} from './hosting/detached.ts'
+export { maintainIndex, openStoreFor, persistentName } from './hosting/hosted.ts'
 export {
   cachedLookup,
   forwardsToKey,
@@ -36,6 +34,35 @@ export {
   threadIdOf,
 } from './hosting/keys/key-hosts.ts'
 export {
+  carriedKeys,
+  fetchKeys,
+  type FetchOutcome,
+  isCarried,
+  isPackedForBatches,
+  MAX_BATCH_KEYS,
+} from './hosting/keys/key-moves.ts'
+export {
+  isEnding,
+  type LastingScope,
+  lastingScope,
+  openTurnOf,
+  refreshLiveAnswers,
+} from './hosting/keys/local-actor.ts'
+export { ownGroup } from './hosting/keys/own-group.ts'
+export { servesKey } from './hosting/keys/served-key.ts'
+export { isPersistent, sinceStateLoss } from './hosting/keys/state-loss.ts'
+export { unsealReceived } from './hosting/large-values.ts'
+export {
+  FLUSH,
+  isWorking,
+  PASSIVATE_IF_IDLE,
+  stopAsIdle,
+  stopIfIdle,
+  stopIfRenewable,
+  stopsLast,
+  watchAs,
+} from './hosting/lifetime.ts'
+export {
   type DataHost,
   declareDataHost,
   type ReplicaHealth,
@@ -43,3 +70,42 @@ export {
   type ReplicatedKey,
   reportReplicas,
 } from './hosting/nodes/data-hosts.ts'
+export { reportMajority } from './hosting/nodes/group-majority.ts'
+export {
+  isDrained,
+  isMember,
+  isStoppingAll,
+  nodesWithCode,
+  plannedNodes,
+  zoneOfNode,
+} from './hosting/nodes/node-facts.ts'
+export { registeredName } from './hosting/nodes/registered-name.ts'
+export { spawnOnWorker } from './hosting/nodes/spawn-on-worker.ts'
+export { whenExpelled } from './hosting/nodes/when-expelled.ts'
+export { startsWithNode } from './hosting/nodes/with-node.ts'
+export { keyGate } from './hosting/overload/key-gate.ts'
+export { congestion, countRefusal, isEssentialHandler } from './hosting/overload/proxy-refusals.ts'
+export { type Permit, Semaphore } from './hosting/overload/semaphore.ts'
+export { joinLine } from './hosting/overload/waiting-line.ts'
+export { perThread } from './hosting/per-thread.ts'
+export { recoveredAt, restoredAt } from './hosting/recording/recorded-actor.ts'
+export { announce, clock, seal, sealedFrom, spawnRoot, tellAlike, unseal } from './hosting/recording/recorded.ts'
+export { retry, retryLog } from './hosting/retry.ts'
+export { handOver } from './hosting/routing/hand-over.ts'
+export { interceptReply, type Reply, type ReplyInterceptor } from './hosting/routing/intercept-reply.ts'
+export {
+  behaviorOfProxy,
+  chooseDrainTarget,
+  closing,
+  goneNodes,
+  isFromGoneNode,
+  isPlaceGone,
+  keepChildrenAvailable,
+  sitesWithCode,
+  stateOfParent,
+  stopOrphans,
+  unpipe,
+} from './hosting/routing/routing.ts'
+export { targetOf } from './hosting/routing/targets.ts'
+export { describeUnknownOption } from './hosting/unknown-option.ts'
+export { copyValue, isEqualValue } from './hosting/values.ts'

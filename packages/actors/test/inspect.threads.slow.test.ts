@@ -12,7 +12,7 @@ import {
   dashboard,
   type Inspector,
   type LogLine,
-  type NodesView,
+  type ViewResult,
 } from '@troupe/actors/dashboard'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { account, payer, watchman } from './fixtures/inspected.ts'
@@ -165,7 +165,7 @@ describe('a blocked thread', () => {
 
   test('may be the main thread of all nodes, also of the one that serves', async () => {
     await a.spawn(account, undefined, { name: 'awake', on: node('b') })
-    const seen = (await whileBlocked(board, 'awake')) as { nodes: NodesView; reply: string; lines: LogLine[] }
+    const seen = (await whileBlocked(board, 'awake')) as { nodes: ViewResult<'nodes'>; reply: string; lines: LogLine[] }
     expect(seen.nodes.nodes.map(({ threads }) => threads.map(({ blocked }) => blocked !== null))).toEqual([
       [true, false],
       [true, false],
@@ -187,7 +187,7 @@ describe('a blocked thread', () => {
 
   test('may be the only thread of a system', async () => {
     await using alone = await createSystem({ threads: 0 })
-    const seen = (await whileBlocked(await dashboard(alone))) as { nodes: NodesView }
+    const seen = (await whileBlocked(await dashboard(alone))) as { nodes: ViewResult<'nodes'> }
     expect(seen.nodes.unanswered).toMatchObject([{ node: 'local', thread: 0, why: 'blocked' }])
   })
 })

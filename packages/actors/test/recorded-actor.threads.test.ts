@@ -10,7 +10,8 @@ import {
   thread,
   wrapper,
 } from '@troupe/actors'
-import { RecordedActor, keyed, type Outcome, seal, tellOnce } from '@troupe/actors/hosting'
+import { RecordedActor, keyed, type Outcome, tellOnce } from '@troupe/actors/hosting'
+import { seal } from '@troupe/actors/internal'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { mover } from './fixtures/movers.ts'
 import { diary, lists } from './fixtures/routers.ts'

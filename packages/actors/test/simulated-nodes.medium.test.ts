@@ -1,6 +1,6 @@
 // `simulateNodes`, as its users have it; and what an actor measures there, where each node has a clock of its own.
 import { behavior, Expired, node, NodeLost, type NotSendable, type Ref, thread } from '@troupe/actors'
-import { tellAlike } from '@troupe/actors/hosting'
+import { tellAlike } from '@troupe/actors/internal'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 

@@ -1,5 +1,5 @@
 // The build bundles msgpackr's encoder. This file imports no source, so it tests the result.
-import { seal } from '@troupe/actors/hosting'
+import { seal } from '@troupe/actors/internal'
 import { simulateNodes } from '@troupe/actors/testing'
 import { Packr } from 'msgpackr/pack'
 import { expect, test } from 'vitest'

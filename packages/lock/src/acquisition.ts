@@ -9,8 +9,8 @@
 // - The server does not learn which actor asks, as it would free the lock when that stops, while its code may still run.
 // - Only the server's own answer becomes Busy or WaitTimeout.
 import { ActorStopped, Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { detached, isPersistent, joinLine, localNodeOf, trackLock } from '@troupe/actors/hosting'
-import { type LockHolder, lockHolderOf } from '@troupe/actors/internal'
+import { detached } from '@troupe/actors/hosting'
+import { isPersistent, joinLine, localNodeOf, type LockHolder, lockHolderOf, trackLock } from '@troupe/actors/internal'
 import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'

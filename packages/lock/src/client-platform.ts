@@ -5,7 +5,7 @@
 // - The clock keeps running while the machine sleeps.
 // - Only a pause between two attempts keeps the process alive, as a caller waits for it.
 import type { AnyRef } from '@troupe/actors'
-import { clockOf, simulatedTime } from '@troupe/actors/hosting'
+import { clockOf, simulatedTime } from '@troupe/actors/internal'
 
 /** The clock, timers and ids of a lock client: `LockOptions.platform`. */
 export interface LockPlatform {

@@ -1,7 +1,7 @@
 // The lock client: `mutex`, `semaphore` and `readWrite`. Each is a name at a lock server, cheap enough to create per
 // use.
 import { InvalidCall, type Ref } from '@troupe/actors'
-import { ownCodec, warnOfOptions } from '@troupe/actors/hosting'
+import { ownCodec, warnOfOptions } from '@troupe/actors/internal'
 import { Acquisition, type Target } from './acquisition.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import type { LockPlatform } from './client-platform.ts'

@@ -7,7 +7,7 @@
 // - The pass of a shared lock also has the oldest holder's token. So all current holders are admitted, and any token
 //   older than all of theirs is refused.
 import { type AnyBehavior, type Behavior, type HandlersOf, type InitOf, type StateOf, wrapper } from '@troupe/actors'
-import { ownCodec, warnOfOptions } from '@troupe/actors/hosting'
+import { ownCodec, warnOfOptions } from '@troupe/actors/internal'
 import { NoToken, StaleToken } from './lock-errors.ts'
 
 /**

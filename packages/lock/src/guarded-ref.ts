@@ -4,7 +4,7 @@
 // - No call is sent once the lock cannot be trusted, and asks in flight are then aborted.
 // - The ref goes wherever its lock can: it moves with its actor's state, and cannot be sent to another actor.
 import type { AskOptions, ProtocolOf, Ref } from '@troupe/actors'
-import { ownCodec } from '@troupe/actors/hosting'
+import { ownCodec } from '@troupe/actors/internal'
 import type { Pass } from './fenced.ts'
 
 /** The methods of an actor that checks fencing tokens, as a lock holder calls them: without the token argument. */

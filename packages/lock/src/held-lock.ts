@@ -11,8 +11,8 @@
 // - A lock in its actor's state moves with it, unless code may still use it. The copy then goes on with the same grant.
 // - The copy counts its time from its unpacking. The move is committed later, and only if the original has as much left.
 import { NotSendable, type Ref } from '@troupe/actors'
-import { detached, ownCodec, stateOf, trackLock } from '@troupe/actors/hosting'
-import { type LockHolder, lockHolderOf } from '@troupe/actors/internal'
+import { detached } from '@troupe/actors/hosting'
+import { type LockHolder, lockHolderOf, ownCodec, stateOf, trackLock } from '@troupe/actors/internal'
 import type { Grant, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
 import { DefaultOwner } from './default-owner.ts'

@@ -4,7 +4,7 @@
 // calling thread. After crossing threads again it is a plain Refusal with the same code and data, which
 // `Busy.is(error)` also recognizes.
 import { InvalidCall, Refusal } from '@troupe/actors'
-import { describeUnknownOption } from '@troupe/actors/hosting'
+import { describeUnknownOption } from '@troupe/actors/internal'
 import type { WaitStep } from './deadlock.ts'
 import { ALL } from './lock.ts'
 

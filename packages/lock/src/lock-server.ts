@@ -11,7 +11,8 @@
 // - A server that was restored, or recovered from one disk, behaves like a restarted one, as it may have lost grants.
 //   So does the server of a key that starts soon after the loss of a node or thread.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
-import { declareTraits, isPersistent, ownCodec, recoveredAt, restoredAt, sinceStateLoss } from '@troupe/actors/hosting'
+import { declareTraits } from '@troupe/actors/hosting'
+import { isPersistent, ownCodec, recoveredAt, restoredAt, sinceStateLoss } from '@troupe/actors/internal'
 import { lockInspection } from './inspection.ts'
 import {
   Busy,

@@ -7,14 +7,13 @@
 import { type AnyBehavior, InvalidCall, type StateOf } from '@troupe/actors'
 import {
   type BehaviorNames,
-  dataPath,
-  describeUnknownOption,
   environmentOf,
   isHosted,
   type Opener,
   type Sealed,
   type StoredActor,
 } from '@troupe/actors/hosting'
+import { dataPath, describeUnknownOption } from '@troupe/actors/internal'
 import { openStoppedStore } from './disk/stopped-store.ts'
 import type { Store } from './disk/store.ts'
 import { GroupRefused } from './hosting/group-errors.ts'

@@ -3,7 +3,8 @@
 // Invariant: the group itself decides each change, so an interrupted change is made completely or not at all, and
 // repeating it gives the same result.
 import { type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
-import { ownCodec, withKey } from '@troupe/actors/hosting'
+import { withKey } from '@troupe/actors/hosting'
+import { ownCodec } from '@troupe/actors/internal'
 import { CHANGE_DEADLINE_MS } from './hosting/inspection.ts'
 import { MEMBERS } from './hosting/replica-client.ts'
 import type { GroupReport } from './hosting/group-status.ts'

@@ -3,7 +3,8 @@
 //
 // Invariant: invalid options are refused here, before anything starts. Options do not change a group that exists.
 import { type Behavior, InvalidCall, type ProtocolOf, type Ref, type ReplyOf } from '@troupe/actors'
-import { describeUnknownOption, ownCodec, warnOfOptions, withKey } from '@troupe/actors/hosting'
+import { withKey } from '@troupe/actors/hosting'
+import { describeUnknownOption, ownCodec, warnOfOptions } from '@troupe/actors/internal'
 import { STALE } from './hosting/replica-client.ts'
 import { replicatedHost } from './hosting/replica-actor.ts'
 import { type GroupSpec, MAX_REPLICAS } from './hosting/replica-spec.ts'

@@ -1,7 +1,6 @@
 // States and logs that are too large for one message, on a network that loses messages and replicas.
 import { behavior, createSystem, type System } from '@troupe/actors'
-import { seal } from '@troupe/actors/hosting'
-import { unsealReceived } from '@troupe/actors/internal'
+import { seal, unsealReceived } from '@troupe/actors/internal'
 import { simulateNodes } from '@troupe/actors/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Piece } from '../src/hosting/driver/pieces.ts'

@@ -3,9 +3,7 @@
 // Invariant: the ref decides on whose behalf that is: the actor that holds the ref, or no actor.
 import type { ActorRef, AskLimits } from '../core/actors/ref.ts'
 import type { HostingThread } from './thread.ts'
-import { cancellationOf } from '../core/turns/cancellation/cancellable-ask.ts'
 import type { Cell } from '../core/turns/cell.ts'
-import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import { deferRelease, releaseFor } from '../core/supervision/life-end.ts'
 import type { SimulatedTime } from '../core/platform.ts'
@@ -55,21 +53,13 @@ export function localNodeOf(ref: AnyRef): string | undefined {
   return self === undefined || self === '' ? undefined : nameOf(self)
 }
 
-/** True if all nodes that host actors in the cluster of the ref's system have the feature. */
-export function allSupport(ref: AnyRef, feature: Parameters<typeof supports>[1]): boolean {
-  const core = (ref as unknown as Partial<ActorRef>).address?.protocol.core as HostingThread | undefined
-  return core?.sites.all.every(({ release }) => supports(release, feature)) ?? true
-}
-
-/** The code of an actor or goroutine that makes a request: the result of `holderOf`. */
-export interface Holder {
+/** The code of an actor or goroutine that makes a request: the result of `lockHolderOf`. */
+export interface LockHolder {
   readonly id: string
   /** Its `ctx.signal`. */
   readonly signal: AbortSignal
   /** Like `lifeOf`, but also for a goroutine, whose `ctx.signal` only asks it to end. */
   readonly endSignal: AbortSignal
-  /** In a cancellable turn: aborted when its caller stops waiting. */
-  readonly cancelSignal: AbortSignal | undefined
   /** Returns a copy of a ref whose asks have no sender, so that the receiver does not act on this actor's end. */
   anonymous<B>(ref: Ref<B>): Ref<B>
   /** Tells later code whether the handler that runs now is still open, and may be another than its own. */
@@ -91,8 +81,6 @@ export interface Holder {
   readonly enclosing: unknown
   /** True in the actor's `started` hook. */
   readonly isStarting: boolean
-}
-export interface LockHolder extends Omit<Holder, 'cancelSignal'> {
   /** Tells apart the actor's incarnations, as a decimal number such as `2.1`. Undefined for its first one. */
   readonly incarnation: string | undefined
   /** When `endSignal` aborts: the ends of the actor's piped promises. Undefined if a handler may still be running. */
@@ -102,11 +90,6 @@ export interface LockHolder extends Omit<Holder, 'cancelSignal'> {
 }
 
 /** Describes the actor or goroutine that holds the ref, and its code that runs now. Undefined for other code. */
-export function holderOf(ref: AnyRef): Holder | undefined {
-  const holder = lockHolderOf(ref)
-  return holder && { ...holder, cancelSignal: cancellationOf((ref as unknown as ActorRef).owner as Cell)?.workSignal }
-}
-/** Like `holderOf`, with the members that only `@troupe/lock` may rely on. */
 export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined) return undefined
@@ -178,7 +161,7 @@ export function simulatedTime(ref: AnyRef): SimulatedTime | undefined {
  * have a single incarnation and finish their own code. In a persistent actor, the rollback of the calling turn
  * aborts it, too.
  */
-export function lifeOf(ref: AnyRef): AbortSignal | undefined {
+function lifeOf(ref: AnyRef): AbortSignal | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined || owner.extra?.run !== undefined) return undefined
   const { lifeSignal: signal } = (owner.context ??= owner.core.contextOf(owner, undefined))

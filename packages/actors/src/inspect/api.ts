@@ -18,8 +18,11 @@ export interface Inspector {
   logs(options?: LogOptions): AsyncIterable<LogLine>
 }
 
+/** The name of a view, such as `'actors'`. */
 export type ViewName = keyof Views
+/** The query that a view takes. */
 export type ViewQuery<N extends ViewName> = Views[N]['query']
+/** What a view returns. `ViewResult<'nodes'>['nodes'][number]` is the type of one row. */
 export type ViewResult<N extends ViewName> = Views[N]['result']
 /** The query of a view, which may be left out if it requires nothing. */
 export type QueryArguments<N extends ViewName> =
@@ -88,15 +91,20 @@ export interface Done {
 export interface ReplicasMoved extends Done {
   readonly move: MoveRow
 }
+/** The name of an action, such as `'drain'`. */
 export type ActionName = keyof Actions
+/** The input that an action takes. */
 export type ActionInput<N extends ActionName> = Readonly<Actions[N]['input']>
+/** What an action returns. */
 export type ActionResult<N extends ActionName> = Readonly<Actions[N]['result']>
 
+/** The options of `inspector.logs`. */
 export interface LogOptions {
   /** With `false`, yields the recent lines and ends. @default true */
   readonly follow?: boolean
   readonly signal?: AbortSignal
 }
+/** A line that `inspector.logs` yields. */
 export interface LogLine {
   readonly at: number
   readonly node: string
@@ -128,6 +136,7 @@ export const STATUS_OF_ERROR = {
   unanswered: 504,
   unreachable: 502,
 } as const
+/** The `code` of an InspectError. */
 export type InspectErrorCode = keyof typeof STATUS_OF_ERROR
 
 /** An inspector could not take a view or carry out an action. */

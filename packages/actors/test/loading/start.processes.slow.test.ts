@@ -160,7 +160,7 @@ describe('default host threads', () => {
 
   test('a close stops the actors of a thread that has started during the close', async () => {
     const body = `
-      const { spawnRoot } = await import('@troupe/actors/hosting')
+      const { spawnRoot } = await import('@troupe/actors/internal')
       const stopping = async ctx => void (await spawnRoot(ctx, counter, 'stopped', { on: thread(6) }))
       const last = behavior(import.meta, { name: 'last', state: () => 0, handlers: {}, stopping })
       await system.spawn(last, undefined, { on: thread(0) })`

@@ -1,8 +1,7 @@
 // Limits the work that the keys of one thread have in progress. Queues of messages then stay short, so the timeouts of
 // each group keep their meaning, however many groups there are.
 import type { Context } from '@troupe/actors'
-import { perThread } from '@troupe/actors/hosting'
-import { Semaphore } from '@troupe/actors/internal'
+import { perThread, Semaphore } from '@troupe/actors/internal'
 
 const backgroundOf = perThread(() => ({ check: new Semaphore(4), wake: new Semaphore(8) }))
 

@@ -19,7 +19,8 @@ import {
   SpawnFailed,
   thread,
 } from '@troupe/actors'
-import { behaviorNamed, spawnRoot } from '@troupe/actors/hosting'
+import { behaviorNamed } from '@troupe/actors/hosting'
+import { spawnRoot } from '@troupe/actors/internal'
 import { GroupRefused } from './group-errors.ts'
 import {
   findNodeReplicas,

@@ -19,18 +19,8 @@ import {
   type Timer,
   TroupeError,
 } from '@troupe/actors'
-import {
-  clock,
-  composed,
-  declareTraits,
-  findOrSpawn,
-  registeredName,
-  remainingTime,
-  retry,
-  sites,
-  spawnOnWorker,
-} from '@troupe/actors/hosting'
-import { backoffMs, unowned } from '@troupe/actors/internal'
+import { composed, declareTraits, findOrSpawn, remainingTime, sites } from '@troupe/actors/hosting'
+import { backoffMs, clock, registeredName, retry, spawnOnWorker, unowned } from '@troupe/actors/internal'
 import { inBackground } from './admission.ts'
 import { sleepingKeysOf } from './sleeping-keys.ts'
 import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.ts'

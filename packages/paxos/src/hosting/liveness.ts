@@ -3,8 +3,7 @@
 //
 // Invariant: these times only delay a suspicion, for a few seconds at most. Safety does not depend on them.
 import type { AnyRef, Context } from '@troupe/actors'
-import { clock, perThread } from '@troupe/actors/hosting'
-import { threadIdOf } from '@troupe/actors/internal'
+import { clock, perThread, threadIdOf } from '@troupe/actors/internal'
 
 type By = Pick<Context, 'lookup'>
 const lastContactsOf = perThread(() => new Map<number, number>())

@@ -12,17 +12,13 @@ import {
   environmentOf,
   findOrSpawn,
   type Opener,
-  pendingRecovery,
   pinToNode,
-  recoveryRole,
-  type RecoveryRole,
-  seal,
   type Sealed,
-  spawnRoot,
   StoreError,
   sites,
 } from '@troupe/actors/hosting'
-import { cachedLookup } from '@troupe/actors/internal'
+import { cachedLookup, pendingRecovery, recoveryRole, seal, spawnRoot } from '@troupe/actors/internal'
+import type { RecoveryRole } from '@troupe/actors/internal'
 import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
 import { emptyStore, type Stored } from '../log/storage.ts'

@@ -12,8 +12,8 @@ import {
   SpawnFailed,
   SystemClosed,
 } from '@troupe/actors'
-import { clock, copyValue, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
-import { isStoppingAll, type KeyHostOptions, plannedNodes } from '@troupe/actors/internal'
+import { type HostOptions, keyed, type Opener } from '@troupe/actors/hosting'
+import { clock, copyValue, isStoppingAll, type KeyHostOptions, plannedNodes, retry } from '@troupe/actors/internal'
 import { OVERLOAD } from './client/overload.ts'
 import { hasExpired, isRefusedForNodes, isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'

@@ -6,7 +6,7 @@
 // - A known replica that sends nothing is found again only by `refresh`.
 // - Lookups of each replica are rate-limited.
 import type { AnyBehavior, AnyRef, Context, Ref } from '@troupe/actors'
-import { clock, isPlaceGone } from '@troupe/actors/hosting'
+import { clock, isPlaceGone } from '@troupe/actors/internal'
 import type { ReplicaPeer } from './replica-messages.ts'
 
 /** The minimum time between two lookups of the same replica. */

@@ -6,7 +6,8 @@
 // - Each node stores the notice, which holds until the next recovery.
 // - A node that comes up later is notified, too.
 import { behavior, type Context, type Timer, TroupeError } from '@troupe/actors'
-import { declareTraits, environmentOf, pinToNode, sites, retryLog } from '@troupe/actors/hosting'
+import { declareTraits, environmentOf, pinToNode, sites } from '@troupe/actors/hosting'
+import { retryLog } from '@troupe/actors/internal'
 import { REGROWN } from './storage/data-nodes.ts'
 import { updateNode } from './placement/data-node-sync.ts'
 import { statusOf } from './group-status.ts'

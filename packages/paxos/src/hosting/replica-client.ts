@@ -19,24 +19,17 @@ import {
 } from '@troupe/actors'
 import {
   type CallKey,
-  clock,
   declareTraits,
   handlerOf,
-  isPlaceGone,
-  isWorking,
   type NumberedTell,
   ONCE,
   readCall,
   remainingTime,
-  retry,
-  seal,
   type Sealed,
-  stopIfIdle,
   TELL_BATCH,
-  unseal,
   writeCall,
 } from '@troupe/actors/hosting'
-import { keyForwarderOf } from '@troupe/actors/internal'
+import { clock, isPlaceGone, isWorking, keyForwarderOf, retry, seal, stopIfIdle, unseal } from '@troupe/actors/internal'
 import type { Ballot } from '../ballot.ts'
 import type { Outcome } from '../log/replica-events.ts'
 import {

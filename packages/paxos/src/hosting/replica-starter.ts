@@ -7,16 +7,8 @@
 //   (`findOrStartReplicas`).
 // - The starter retries with backoff, and stops when nothing is left to start.
 import { behavior, BehaviorUnavailable, type Context, TroupeError } from '@troupe/actors'
-import {
-  declareTraits,
-  environmentOf,
-  pinToNode,
-  recoveryRole,
-  spawnRoot,
-  startsWithNode,
-  retryLog,
-} from '@troupe/actors/hosting'
-import { backoffMs } from '@troupe/actors/internal'
+import { declareTraits, environmentOf, pinToNode } from '@troupe/actors/hosting'
+import { backoffMs, recoveryRole, retryLog, spawnRoot, startsWithNode } from '@troupe/actors/internal'
 import { hasStore } from '../disk/open-store.ts'
 import { startStored } from './group-status.ts'
 import { nodeReplicasOf, STARTER_NAME } from './node-replicas.ts'

@@ -6,16 +6,8 @@
 // - The node that stops a replica also schedules its start, so the loss of the supervisor loses no timer.
 // - The schedule is on disk (storage/wake-notes.ts). If this actor loses its timers, a starter reads it again.
 import { behavior, type Context, node, type Ref, type Timer, TroupeError } from '@troupe/actors'
-import {
-  behaviorNamed,
-  clock,
-  declareTraits,
-  findOrSpawn,
-  pinToNode,
-  retryLog,
-  sites,
-  spawnRoot,
-} from '@troupe/actors/hosting'
+import { behaviorNamed, declareTraits, findOrSpawn, pinToNode, sites } from '@troupe/actors/hosting'
+import { clock, retryLog, spawnRoot } from '@troupe/actors/internal'
 import { inBackground } from './admission.ts'
 import { startStored } from './group-status.ts'
 import { ignoreNodeFailure } from './maintenance/census.ts'

@@ -1,6 +1,6 @@
 // A simulated disk: what was not synced may be there after a crash or not, each sector by itself; it may be full, fail
 // to sync, or lose what it had.
-import type { Disk, DiskFile } from '@troupe/actors/hosting'
+import type { Disk, DiskFile } from '@troupe/actors/internal'
 import type { Random } from './random.ts'
 
 const SECTOR = 512

@@ -6,7 +6,8 @@
 // - If no host is found for LOOKUP_TIMEOUT_MS, the waiting messages fail. In a closing system the proxy gives up
 //   earlier, which is not a fault.
 import { behavior, type Context, InvalidCall, type Ref } from '@troupe/actors'
-import { closing, declareTraits, direct, isGone, retry, type Router, sites } from '@troupe/actors/hosting'
+import { declareTraits, direct, isGone, type Router, sites } from '@troupe/actors/hosting'
+import { closing, retry } from '@troupe/actors/internal'
 import { closingError } from '../sharding/closed.ts'
 import { findHostOn } from './settings.ts'
 

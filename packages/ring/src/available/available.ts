@@ -18,23 +18,19 @@ import {
   type StateOf,
 } from '@troupe/actors'
 import {
-  copyValue,
-  describeUnknownOption,
   findOrSpawn,
   hostedAs,
-  ownCodec,
   type HostOptions,
   keyed,
   namesIn,
   type Opener,
   type RoutedCall,
   sites,
-  spawnRoot,
   environmentOf,
-  whenExpelled,
   writeCall,
 } from '@troupe/actors/hosting'
-import { declareDataHost } from '@troupe/actors/internal'
+import { copyValue, declareDataHost, describeUnknownOption, ownCodec, spawnRoot } from '@troupe/actors/internal'
+import { whenExpelled } from '@troupe/actors/internal'
 import { availableData } from './maintenance/data-host.ts'
 import { ensureAgent } from './maintenance/node-agent.ts'
 import type { Owner } from './owners.ts'

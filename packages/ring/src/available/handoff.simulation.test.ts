@@ -1,5 +1,5 @@
 import { Expired } from '@troupe/actors'
-import { seal } from '@troupe/actors/hosting'
+import { seal } from '@troupe/actors/internal'
 import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test, vi } from 'vitest'
 import { handoffTask, type ShardHandoffWire } from './handoff.ts'

@@ -5,7 +5,8 @@
 // - A handoff is complete when the owner replies that the data is on its disk.
 // - An owner that does not reply in time gets nothing. A durable node delivers the data after its next start.
 import { behavior, type Context, type Ref } from '@troupe/actors'
-import { declareTraits, detached, type Sealed, sites, unseal } from '@troupe/actors/hosting'
+import { declareTraits, detached, type Sealed, sites } from '@troupe/actors/hosting'
+import { unseal } from '@troupe/actors/internal'
 import { type AnswerPart, inParts, type HandoffWire } from './protocol/messages.ts'
 import { covers, type VersionVector } from '../mergeable/version-vector.ts'
 import { findHostOn } from './settings.ts'

@@ -1,6 +1,6 @@
 // In an upgrade the actors of keys change their thread before their host does, and wait for it there.
 import { after, type Context, select, settled } from '@troupe/actors'
-import { clock, type LastingScope, perThread } from '@troupe/actors/hosting'
+import { clock, type LastingScope, perThread } from '@troupe/actors/internal'
 
 /** A host that has not come by then has stayed behind, or was lost. */
 const ARRIVAL_TIMEOUT_MS = 20_000

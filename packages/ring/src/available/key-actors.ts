@@ -4,19 +4,17 @@
 // - A key has one actor at a time. While it stops, messages for the key are held in order, and go to the next actor.
 // - The state belongs to the replica, so it survives the actor.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
+import { holdMessage, keyed, slotOf } from '@troupe/actors/hosting'
 import {
   clock,
-  holdMessage,
   isEnding,
   isWorking,
-  keyed,
   keyGate,
   type LastingScope,
   refreshLiveAnswers,
-  slotOf,
   stopIfIdle,
   stopIfRenewable,
-} from '@troupe/actors/hosting'
+} from '@troupe/actors/internal'
 import type { UntypedRef } from '../sharding/keys/keyed-actor.ts'
 import { replicaActor } from './replica-actor.ts'
 import { availableProxy } from './available-proxy.ts'

@@ -6,7 +6,7 @@
 // - A turn ends exactly once, however its handler ends, and its changes are never rolled back.
 // - A deferred reply also waits for later changes of the key, up to the end of the code that resolves it.
 import { type Context, InvalidCall, Refusal, refusal } from '@troupe/actors'
-import type { Reply, ReplyInterceptor } from '@troupe/actors/hosting'
+import type { Reply, ReplyInterceptor } from '@troupe/actors/internal'
 import type { Replica } from './protocol/replica.ts'
 import { Turn } from './protocol/replicator.ts'
 import type { LayeredState } from './layered-state.ts'

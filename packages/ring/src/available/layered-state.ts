@@ -7,7 +7,7 @@
 // - The behavior's own fields keep their names, so a wrapper can be added or removed without losing data.
 // - A wrapper's `perCopy` state is not replicated. It lives as long as the key's actor.
 import { type AnyBehavior, InvalidCall } from '@troupe/actors'
-import { type Layer, layersOf } from '@troupe/actors/hosting'
+import { type Layer, layersOf } from '@troupe/actors/internal'
 import { isMergeable, isReplicated, combineStates } from '../mergeable/mergeable.ts'
 
 export class LayeredState {

@@ -3,7 +3,8 @@
 //
 // Invariant: a message that cannot be sent counts as lost. It never fails a save, which all keys of a shard share.
 import { NotSendable, type Ref } from '@troupe/actors'
-import { clock, detached, isGone, type LastingScope, seal, type Site, sites } from '@troupe/actors/hosting'
+import { detached, isGone, type Site, sites } from '@troupe/actors/hosting'
+import { clock, type LastingScope, seal } from '@troupe/actors/internal'
 import type { VersionVector } from '../mergeable/version-vector.ts'
 import { AnswerStream } from './answer-stream.ts'
 import type { HandoffReceiver } from './handoff.ts'

@@ -12,16 +12,13 @@ import {
   composed,
   deadLetter,
   declareTraits,
-  interceptReply,
   pinToNode,
   readCall,
   remainingTime,
-  retry,
   type RoutedCall,
-  stateOfParent,
   writeCall,
 } from '@troupe/actors/hosting'
-import { unowned } from '@troupe/actors/internal'
+import { interceptReply, retry, stateOfParent, unowned } from '@troupe/actors/internal'
 import { deferReply } from '../sharding/deferred-reply.ts'
 import { definitionOf, type Handler } from '../sharding/definition.ts'
 import type { Replica } from './protocol/replica.ts'

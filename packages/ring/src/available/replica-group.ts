@@ -5,18 +5,8 @@
 // - A node that is lost or has closed stays a member for MEMBER_TIMEOUT_MS, as it may return with its disk. One that
 //   leaves resigns first (resignation.ts).
 import { type AnyBehavior, type Context, InvalidCall, type Ref, TurnEnded } from '@troupe/actors'
-import {
-  behaviorNamed,
-  clock,
-  isEnding,
-  type LastingScope,
-  lastingScope,
-  seal,
-  type Sealed,
-  sites,
-  slotOf,
-  unseal,
-} from '@troupe/actors/hosting'
+import { behaviorNamed, type Sealed, sites, slotOf } from '@troupe/actors/hosting'
+import { clock, isEnding, type LastingScope, lastingScope, seal, unseal } from '@troupe/actors/internal'
 import { Replica } from './protocol/replica.ts'
 import { Members, type MemberTable } from './protocol/members.ts'
 import { type AnswerPart, type HandoffWire, type Message, emptyStatus } from './protocol/messages.ts'

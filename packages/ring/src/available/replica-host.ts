@@ -6,15 +6,8 @@
 // - Only an upgrade moves the host, within its node. If its thread is lost or its disk fails, it
 //   restarts from what is on the disk.
 import { behavior, type Context, type Later, type Ref } from '@troupe/actors'
-import {
-  declareTraits,
-  handlerOf,
-  keepChildrenAvailable,
-  pinToNode,
-  readCall,
-  retry,
-  type Sealed,
-} from '@troupe/actors/hosting'
+import { declareTraits, handlerOf, pinToNode, readCall, type Sealed } from '@troupe/actors/hosting'
+import { keepChildrenAvailable, retry } from '@troupe/actors/internal'
 import type { MemberTable } from './protocol/members.ts'
 import type { AnswerPart, HandoffWire, Message } from './protocol/messages.ts'
 import type { Summary } from './protocol/summary.ts'

@@ -6,17 +6,8 @@
 // - Of a damaged log, only the records before the damage count. The protocol treats that like a restored backup. The
 //   next write then replaces the whole log with a snapshot.
 import type { Context } from '@troupe/actors'
-import {
-  namedFolder,
-  openStore,
-  seal,
-  sealedFrom,
-  type Store,
-  StoreError,
-  environmentOf,
-  unseal,
-} from '@troupe/actors/hosting'
-import { foldersIn } from '@troupe/actors/internal'
+import { openStore, type Store, StoreError, environmentOf } from '@troupe/actors/hosting'
+import { foldersIn, namedFolder, seal, sealedFrom, unseal } from '@troupe/actors/internal'
 import type { Entry, Saved, Snapshot } from './protocol/journal.ts'
 import type { MemberTable } from './protocol/members.ts'
 

@@ -18,17 +18,8 @@ import {
   select,
   SystemClosed,
 } from '@troupe/actors'
-import {
-  clock,
-  detached,
-  FLUSH,
-  type LastingScope,
-  readCall,
-  remainingTime,
-  slotOf,
-  rulesOf,
-  sites,
-} from '@troupe/actors/hosting'
+import { detached, readCall, remainingTime, slotOf, rulesOf, sites } from '@troupe/actors/hosting'
+import { clock, FLUSH, type LastingScope } from '@troupe/actors/internal'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { copyOf, covers, type VersionVector } from '../mergeable/version-vector.ts'

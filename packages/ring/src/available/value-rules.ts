@@ -3,7 +3,7 @@
 // Invariant: a bad value is refused when it is written. Later it would fail a save or a catch-up answer that all keys
 // of its shard share.
 import { type AnyRef, NotSendable } from '@troupe/actors'
-import { copyValue, isEqualValue, type LastingScope, seal } from '@troupe/actors/hosting'
+import { copyValue, isEqualValue, type LastingScope, seal } from '@troupe/actors/internal'
 import { isSmallData, type ValueRules } from '../mergeable/values.ts'
 
 /** The size limit of one field's value. A value is never split, and must fit into a 64 MiB message between nodes. */

@@ -2,7 +2,8 @@
 //
 // Invariant: such a node never creates a group, so a script with other settings cannot decide them for the servers.
 import { InvalidCall, SystemClosed } from '@troupe/actors'
-import { closing, type Opener, retry, sites } from '@troupe/actors/hosting'
+import { type Opener, sites } from '@troupe/actors/hosting'
+import { closing, retry } from '@troupe/actors/internal'
 
 /** How long the other nodes get to spawn the group, as they may have started at the same time. */
 const FIND_TIMEOUT_MS = 10_000

@@ -5,8 +5,7 @@
 //   node.
 // - An actor that cannot move stays reachable where it is. A move that failed temporarily is retried.
 import type { Context, Later } from '@troupe/actors'
-import { perThread } from '@troupe/actors/hosting'
-import { fetchKeys, type FetchOutcome, MAX_BATCH_KEYS } from '@troupe/actors/internal'
+import { fetchKeys, type FetchOutcome, MAX_BATCH_KEYS, perThread } from '@troupe/actors/internal'
 import type { KeyedActor } from './keys/keyed-actor.ts'
 
 /**

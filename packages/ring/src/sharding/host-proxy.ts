@@ -23,7 +23,6 @@ import {
 } from '@troupe/actors'
 import {
   behaviorNamed,
-  closing,
   deadLetter,
   declareTraits,
   detached,
@@ -31,13 +30,11 @@ import {
   keyed,
   readCall,
   remainingTime,
-  retry,
   tellOnce,
   withKey,
   writeCall,
-  retryLog,
 } from '@troupe/actors/hosting'
-import { forwardsToKey } from '@troupe/actors/internal'
+import { closing, forwardsToKey, retry, retryLog } from '@troupe/actors/internal'
 import { closingError } from './closed.ts'
 import { deferReply } from './deferred-reply.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'

@@ -4,8 +4,8 @@
 // Invariants:
 // - Each step has its own queue, because one step may wait for another.
 // - Each behavior has its own queues, so that a single group does not wait behind the thousands of another behavior.
-import { type Opener, perThread } from '@troupe/actors/hosting'
-import { Semaphore } from '@troupe/actors/internal'
+import type { Opener } from '@troupe/actors/hosting'
+import { perThread, Semaphore } from '@troupe/actors/internal'
 
 /** A program opens a group, a region joins its coordinator, that reconciles the shards, and a proxy finds it. */
 type Step = 'open' | 'join' | 'reconcile' | 'find'

@@ -7,7 +7,8 @@
 // - Returning the state is the actor's last action. Later messages wait for the next incarnation, which starts from it.
 // - Only behaviors with a `checkpoint` keep their state: they declare that it can be plain data and is worth keeping.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
-import { composed, declareTraits, isWorking, stateOfParent, stopAsIdle } from '@troupe/actors/hosting'
+import { composed, declareTraits } from '@troupe/actors/hosting'
+import { isWorking, stateOfParent, stopAsIdle } from '@troupe/actors/internal'
 import { definitionOf } from './definition.ts'
 import type { KeptState, ShardKeys } from './saved-keys.ts'
 

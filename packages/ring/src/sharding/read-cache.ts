@@ -10,7 +10,6 @@
 import { type AnyBehavior, behavior, type Context, InvalidCall, type Ref, refusal } from '@troupe/actors'
 import {
   behaviorNamed,
-  clock,
   declareTraits,
   detached,
   handlerOf,
@@ -18,6 +17,7 @@ import {
   RecordedActor,
   rulesOf,
 } from '@troupe/actors/hosting'
+import { clock } from '@troupe/actors/internal'
 import { READ_STATE } from './passivation.ts'
 import { shardProxy } from './shard-proxy.ts'
 

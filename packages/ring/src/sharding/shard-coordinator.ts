@@ -5,16 +5,8 @@
 //                               ├──────── write ─▶ regions: each has a copy of the table
 //                               └──────── move ──▶ shards, whose keys' actors follow them
 import { ActorStopped, behavior, type Context, type Ended, type Later, type Ref } from '@troupe/actors'
-import {
-  declareTraits,
-  isFromGoneNode,
-  isGone,
-  type Router,
-  type Site,
-  sites,
-  stopOrphans,
-  retryLog,
-} from '@troupe/actors/hosting'
+import { declareTraits, isGone, type Router, type Site, sites } from '@troupe/actors/hosting'
+import { isFromGoneNode, stopOrphans, retryLog } from '@troupe/actors/internal'
 import { describeDifference, type GroupWire, hasRegion } from './group.ts'
 import type { ShardReport } from './shard.ts'
 import { measureLoads, allocatedOwners, type ShardLoadsWire, ThreadAllocation } from './allocation.ts'

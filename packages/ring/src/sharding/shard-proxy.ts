@@ -23,18 +23,15 @@ import {
 import {
   CENSUS,
   type CensusQuestion,
-  closing,
   declareTraits,
   detached,
   direct,
   isGone,
   keyed,
-  keyGate,
-  perThread,
   sites,
   slotOf,
 } from '@troupe/actors/hosting'
-import { behaviorOfProxy } from '@troupe/actors/internal'
+import { behaviorOfProxy, closing, keyGate, perThread } from '@troupe/actors/internal'
 import { countActors } from './census.ts'
 import { closingError } from './closed.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'

@@ -20,21 +20,18 @@ import {
   SystemClosed,
   thread,
 } from '@troupe/actors'
+import { composed, declareTraits, findOrSpawn, sites } from '@troupe/actors/hosting'
 import {
   closing,
-  composed,
-  declareTraits,
-  findOrSpawn,
   type LastingScope,
   lastingScope,
   openStoreFor,
   persistentName,
   simulatedTime,
-  sites,
   spawnOnWorker,
   spawnRoot,
   retryLog,
-} from '@troupe/actors/hosting'
+} from '@troupe/actors/internal'
 import { deferReply } from './deferred-reply.ts'
 import { describeConflict, type GroupWire, groupOf, type GroupSettings, nameOnNode } from './group.ts'
 import { regionInspection } from './inspection.ts'

@@ -21,31 +21,22 @@ import {
   type Timer,
 } from '@troupe/actors'
 import {
-  closing,
   composed,
   declareTraits,
   environmentOf,
-  FLUSH,
-  handOver,
-  isEnding,
   isGone,
   isHosted,
-  isWorking,
   keyed,
-  keyGate,
-  PASSIVATE_IF_IDLE,
-  persistentName,
   registerRouter,
   sites,
   slotOf,
-  stopIfIdle,
-  stopOrphans,
   tellOnce,
   turnAway,
-  unpipe,
-  retryLog,
 } from '@troupe/actors/hosting'
-import { carriedKeys, chooseDrainTarget, type FetchOutcome, openTurnOf, sitesWithCode } from '@troupe/actors/internal'
+import { carriedKeys, chooseDrainTarget, closing, FLUSH, handOver, isEnding, isWorking } from '@troupe/actors/internal'
+import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from '@troupe/actors/internal'
+import { sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
+import type { FetchOutcome } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'

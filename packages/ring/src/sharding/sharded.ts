@@ -20,16 +20,12 @@ import {
   hosted,
   isHosted,
   keyed,
-  maintainIndex,
   type Opener,
-  openStoreFor,
-  persistentName,
   type Site,
   sites,
-  spawnRoot,
-  warnOfOptions,
 } from '@troupe/actors/hosting'
-import { noteKeyHost } from '@troupe/actors/internal'
+import { maintainIndex, noteKeyHost, openStoreFor, persistentName, spawnRoot } from '@troupe/actors/internal'
+import { warnOfOptions } from '@troupe/actors/internal'
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { askElsewhere } from './ask-elsewhere.ts'
 import { paced } from './pacing.ts'

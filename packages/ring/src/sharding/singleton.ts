@@ -3,7 +3,8 @@
 // It is the only key of a sharded group with one shard, which keeps it running (singleton-start.ts). So it moves, and
 // is fenced off in a split network, like the actor of any key.
 import { type Behavior, type Hosted, InvalidCall, type Ref } from '@troupe/actors'
-import { describeUnknownOption, hosted, isHosted, openHosted, persistentName } from '@troupe/actors/hosting'
+import { hosted, isHosted, openHosted } from '@troupe/actors/hosting'
+import { describeUnknownOption, persistentName } from '@troupe/actors/internal'
 import { isAvailable } from '../available/available.ts'
 import { openGroup } from './sharded.ts'
 import { SINGLETON_KEY } from './singleton-start.ts'

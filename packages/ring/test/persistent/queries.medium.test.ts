@@ -1,6 +1,7 @@
 // `findKeys` and `countKeys` through an ordinary week: deployments, rollbacks, imports, a restore, and bugs in `index`.
 import { type AnyBehavior, behavior, codec, type Context, type Keyed, wrapper } from '@troupe/actors'
-import { keyed, maintainIndex } from '@troupe/actors/hosting'
+import { keyed } from '@troupe/actors/hosting'
+import { maintainIndex } from '@troupe/actors/internal'
 import {
   countKeys,
   findKeys,

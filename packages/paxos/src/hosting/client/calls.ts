@@ -5,8 +5,8 @@
 //   room for it in the window. Until then it can expire or be refused without a trace.
 // - A call that has not been sent to the current leader is sent soon.
 import type { Context, Later, Ref, Timer } from '@troupe/actors'
-import type { CallKey, congestion, Sealed } from '@troupe/actors/hosting'
-import type { Permit } from '@troupe/actors/internal'
+import type { CallKey, Sealed } from '@troupe/actors/hosting'
+import type { congestion, Permit } from '@troupe/actors/internal'
 import type { Ballot } from '../../ballot.ts'
 import type { GroupRefused } from '../group-errors.ts'
 import type { ReplicaEndpoint } from '../replica-messages.ts'

@@ -5,7 +5,7 @@
 //   or GroupRefused if the group has been deleted.
 // - A write that has a number keeps it, and is sent without its command.
 import type { Expired } from '@troupe/actors'
-import { clock } from '@troupe/actors/hosting'
+import { clock } from '@troupe/actors/internal'
 import { GroupRefused, NoQuorum } from '../group-errors.ts'
 import type { PendingWrite, ProxyContext, ProxyState, WaitingCall } from './calls.ts'
 import { reportGivenUp } from './lost-tells.ts'

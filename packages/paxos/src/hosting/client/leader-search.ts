@@ -7,8 +7,7 @@
 // - A later ballot wins, and a replica's report about itself outweighs other replicas' reports about it.
 // - All unanswered calls go to the next leader, in order.
 import type { AnyRef, Ref } from '@troupe/actors'
-import { clock, isPlaceGone } from '@troupe/actors/hosting'
-import { backoffMs } from '@troupe/actors/internal'
+import { backoffMs, clock, isPlaceGone } from '@troupe/actors/internal'
 import { type Ballot, compareBallots } from '../../ballot.ts'
 import { type ProxyContext, scheduleFlush } from './calls.ts'
 import { findOrStartReplicas, findReplicas } from '../group-status.ts'

@@ -1,5 +1,6 @@
 // Reports the tells that a group proxy cannot deliver. No caller waits for a tell, so each becomes a dead letter.
-import { deadLetter, unseal } from '@troupe/actors/hosting'
+import { deadLetter } from '@troupe/actors/hosting'
+import { unseal } from '@troupe/actors/internal'
 import { Refusal } from '@troupe/actors'
 import type { ProxyContext, PendingWrite } from './calls.ts'
 import type { Command } from '../machine/command.ts'

@@ -4,7 +4,7 @@
 // tell without applying it. Resending would not help, as a later tell may have been applied by then.
 //
 // Invariant: a numbered tell goes to a group only after a read has shown that the group has a state.
-import { clock, seal } from '@troupe/actors/hosting'
+import { clock, seal } from '@troupe/actors/internal'
 import { addWrite, type ProxyContext, type NumberedBatch, type WaitingCall } from './calls.ts'
 import type { CallResult, Command } from '../machine/command.ts'
 import { isNotBegun } from '../group-errors.ts'

@@ -6,7 +6,8 @@
 // - A call is refused only when the group could take it. While the group is silent, calls wait and fail with NoQuorum.
 // - Tells wait. Beyond a fixed limit they stay in the mailbox, as long as the group answers.
 import { Expired } from '@troupe/actors'
-import { clock, congestion, countRefusal, intake, isEssentialHandler } from '@troupe/actors/hosting'
+import { intake } from '@troupe/actors/hosting'
+import { clock, congestion, countRefusal, isEssentialHandler } from '@troupe/actors/internal'
 import { countWaiting, type ProxyContext, type WaitingCall } from './calls.ts'
 import { GroupRefused } from '../group-errors.ts'
 import type { CallKind } from './window.ts'

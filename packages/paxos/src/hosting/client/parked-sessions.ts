@@ -2,7 +2,7 @@
 // with its last replies for an hour, so a new session for each wake would make the key's snapshot grow.
 //
 // Invariant: a session is parked only if all of its writes are answered, and only one proxy resumes it.
-import { perThread } from '@troupe/actors/hosting'
+import { perThread } from '@troupe/actors/internal'
 import { isIdle, type ProxyContext, type ProxyState } from './calls.ts'
 
 const MAX_PARKED_SESSIONS = 10_000

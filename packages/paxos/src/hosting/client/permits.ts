@@ -6,8 +6,7 @@
 // - A proxy that waits for a permit sends only stale reads, and suspects no leader.
 // - The proxy of a group that is not a key needs no permit.
 import type { AnyRef } from '@troupe/actors'
-import { clock, perThread } from '@troupe/actors/hosting'
-import { Semaphore, threadIdOf } from '@troupe/actors/internal'
+import { clock, perThread, Semaphore, threadIdOf } from '@troupe/actors/internal'
 import { threadSilence } from '../liveness.ts'
 import { countWaiting, type ProxyContext, scheduleFlush } from './calls.ts'
 import { lacksMajority } from './leader-search.ts'

@@ -5,7 +5,8 @@
 //
 // Invariant: a report is lost or repeated only if the leader is killed between a call and its checksum.
 import type { ActorId, Context } from '@troupe/actors'
-import { announce, deadLetter } from '@troupe/actors/hosting'
+import { deadLetter } from '@troupe/actors/hosting'
+import { announce } from '@troupe/actors/internal'
 
 export type ActorReport =
   | { readonly kind: 'fault'; readonly method: string; readonly error: unknown }

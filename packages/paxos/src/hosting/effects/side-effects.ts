@@ -7,7 +7,8 @@
 // - The receiver's thread drops duplicate tells by their numbers.
 // - A timer runs its handler only through a log entry.
 import type { AnyRef, Context, Ref, Timer } from '@troupe/actors'
-import { seal, type Sealed, watchAs } from '@troupe/actors/hosting'
+import type { Sealed } from '@troupe/actors/hosting'
+import { seal, watchAs } from '@troupe/actors/internal'
 import type { Command } from '../machine/command.ts'
 import type { GroupMachine, Outgoing } from '../machine/machine.ts'
 import type { ReplicaClient } from '../replica-messages.ts'

@@ -6,7 +6,7 @@
 // cause is in the saved sender. A tell that a saved sender has dropped was delivered before the pause, and is in the
 // saved receiver. After a restore, senders resend all other tells, and receivers drop duplicates.
 import { ActorStopped, after, type Context, type Ref, select, settled } from '@troupe/actors'
-import { clock } from '@troupe/actors/hosting'
+import { clock } from '@troupe/actors/internal'
 
 type By = Pick<Context, 'lookup'>
 /**

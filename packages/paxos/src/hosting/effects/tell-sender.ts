@@ -15,8 +15,8 @@ import {
   SystemClosed,
   ThreadLost,
 } from '@troupe/actors'
-import { closing, deadLetter, type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
-import { backoffMs } from '@troupe/actors/internal'
+import { deadLetter, type NumberedTell, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
+import { backoffMs, closing, targetOf } from '@troupe/actors/internal'
 
 /**
  * The kind of a tell's target: a plain actor (`direct`), an actor addressed by key that is not replicated (`keyed`), or

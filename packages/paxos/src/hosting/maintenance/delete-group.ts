@@ -1,7 +1,7 @@
 // Deletes a replicated group with its keys, on all nodes. It needs neither the group's behavior nor its majority.
 //
 // Invariant: once one node has stored the deletion, the censuses of the nodes finish it (storage/deletions.ts).
-import { clock } from '@troupe/actors/hosting'
+import { clock } from '@troupe/actors/internal'
 import { GroupRefused } from '../group-errors.ts'
 import { nodeReplicasOf } from '../node-replicas.ts'
 import { describeHolders, hidingNodes } from '../placement/hidden-groups.ts'

@@ -6,8 +6,8 @@
 // - A repair wakes only a few groups at a time, and one that hangs delays the others by a limited time.
 // - A lost or restored disk stays in doubt until no group can be missing from it (placement/hidden-groups.ts).
 import type { Context } from '@troupe/actors'
-import { clock, retryLog, sites } from '@troupe/actors/hosting'
-import { backoffMs, type ReplicaHealth, reportReplicas } from '@troupe/actors/internal'
+import { sites } from '@troupe/actors/hosting'
+import { backoffMs, clock, type ReplicaHealth, reportReplicas, retryLog } from '@troupe/actors/internal'
 import { localNode } from '../node-replicas.ts'
 import { hidingNodes } from '../placement/hidden-groups.ts'
 import { type By, Census } from './census.ts'

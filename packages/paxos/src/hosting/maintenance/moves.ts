@@ -5,8 +5,8 @@
 // - All progress is in the groups' own logs, so any node can continue after an interruption.
 // - A node is forgotten only once no group has a voter on it, and no group can be hidden on its disk.
 import { TroupeError } from '@troupe/actors'
-import { clock, sites } from '@troupe/actors/hosting'
-import { isDrained, type ReplicaMoveOptions, zoneOfNode } from '@troupe/actors/internal'
+import { sites } from '@troupe/actors/hosting'
+import { clock, isDrained, type ReplicaMoveOptions, zoneOfNode } from '@troupe/actors/internal'
 import { GroupRefused } from '../group-errors.ts'
 import { CHANGE_DEADLINE_MS } from '../inspection.ts'
 import { nodeReplicasOf } from '../node-replicas.ts'

@@ -2,7 +2,8 @@
 //
 // Invariant: this is no call, so a key that slept goes back to sleep once its supervisor has nothing left to do.
 import type { Ref } from '@troupe/actors'
-import { behaviorNamed, retry } from '@troupe/actors/hosting'
+import { behaviorNamed } from '@troupe/actors/hosting'
+import { retry } from '@troupe/actors/internal'
 import { GroupRefused } from '../group-errors.ts'
 import { findReplicas } from '../group-status.ts'
 import type { GroupSupervisor } from '../group-supervisor.ts'

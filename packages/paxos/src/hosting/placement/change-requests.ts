@@ -5,7 +5,7 @@
 // - A change goes on only if a status that was collected after its request shows that the group can afford it.
 // - A replica that may only be slow delays a change. It causes a refusal only if the change would rely on it.
 import type { Context, Later } from '@troupe/actors'
-import { clock } from '@troupe/actors/hosting'
+import { clock } from '@troupe/actors/internal'
 import { GroupRefused } from '../group-errors.ts'
 import type { GroupStatus } from '../group-status.ts'
 import { nodesOf } from '../node-replicas.ts'

@@ -4,7 +4,8 @@
 // - The member of an absent node never starts under its founding name; a new member replaces it.
 // - All nodes know where a durable group may be before any of its replicas starts (data-nodes.ts).
 import type { Context } from '@troupe/actors'
-import { goneNodes, sites, environmentOf } from '@troupe/actors/hosting'
+import { sites, environmentOf } from '@troupe/actors/hosting'
+import { goneNodes } from '@troupe/actors/internal'
 import { quorumsOf } from '../../quorum.ts'
 import { Census } from '../maintenance/census.ts'
 import { isAbsent } from '../maintenance/group-safety.ts'

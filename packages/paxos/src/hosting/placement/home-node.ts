@@ -4,8 +4,8 @@
 //
 // Invariant: a move by the program stays in effect until the home node leaves or is down.
 import { type AnyRef, node, type Ref } from '@troupe/actors'
-import { clock, lastingScope, sites } from '@troupe/actors/hosting'
-import { backoffMs, chooseDrainTarget, sitesWithCode } from '@troupe/actors/internal'
+import { sites } from '@troupe/actors/hosting'
+import { backoffMs, chooseDrainTarget, clock, lastingScope, sitesWithCode } from '@troupe/actors/internal'
 import { type GroupReport, statusOf } from '../group-status.ts'
 import type { ReplicaBehavior, ReplicaContext } from '../replica-actor.ts'
 import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'

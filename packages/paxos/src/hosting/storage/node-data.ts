@@ -6,8 +6,8 @@
 // - A node that drops a damaged replica, or cannot read one, is in the same doubt. Only a later census ends it.
 // - That doubt is stored in one record with the list, so a restart cannot lose it.
 // - A node that has replicas lists itself, whatever the others have concluded.
-import { environmentOf, type RecoveryRole, type Sends } from '@troupe/actors/hosting'
-import { isMember } from '@troupe/actors/internal'
+import { environmentOf, type Sends } from '@troupe/actors/hosting'
+import { isMember, type RecoveryRole } from '@troupe/actors/internal'
 import type { Store } from '../../disk/store.ts'
 import type { RegistryState } from '../node-replicas.ts'
 import type { DiskDoubt } from '../placement/hidden-groups.ts'

@@ -5,7 +5,8 @@
 // - It has no side effects: the turns' tells and replies stay recorded in the machine.
 // - Only a group's sole voter is read. Every entry on its disk counts as decided, as it would at the next start.
 import type { AnyBehavior } from '@troupe/actors'
-import { keyed, type Opener, RecordedActor, type Sealed, type StoredActor, unseal } from '@troupe/actors/hosting'
+import { keyed, type Opener, RecordedActor, type Sealed, type StoredActor } from '@troupe/actors/hosting'
+import { unseal } from '@troupe/actors/internal'
 import { StateMachine } from '../../log/state-machine.ts'
 import type { Stored } from '../../log/storage.ts'
 import { founders, isVoter } from '../../membership.ts'

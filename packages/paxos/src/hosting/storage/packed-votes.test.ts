@@ -1,6 +1,7 @@
 // What is written by hand must be what msgpackr would read from its own.
 import fc from 'fast-check'
-import { type Sealed, sealedFrom } from '@troupe/actors/hosting'
+import type { Sealed } from '@troupe/actors/hosting'
+import { sealedFrom } from '@troupe/actors/internal'
 import { expect, test } from 'vitest'
 import { SimDisk } from '../../../test/simulation/disk.ts'
 import { Random } from '../../../test/simulation/random.ts'

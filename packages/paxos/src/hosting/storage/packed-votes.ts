@@ -5,7 +5,8 @@
 // - The output decodes exactly as if msgpackr had packed the votes, so every release can read it.
 // - The fields that differ between commands are fixed-width numbers at fixed offsets in a template.
 // - Entries other than commands are rare, and go through msgpackr.
-import { packStored, type Sealed, sealedFrom } from '@troupe/actors/hosting'
+import type { Sealed } from '@troupe/actors/hosting'
+import { packStored, sealedFrom } from '@troupe/actors/internal'
 import { type Ballot, compareBallots } from '../../ballot.ts'
 import type { Vote } from '../../decree/messages.ts'
 import type { Entry } from '../../log/messages.ts'

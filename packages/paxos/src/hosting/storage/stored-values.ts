@@ -5,7 +5,8 @@
 // - A spec is stored under its own name, as the state of a snapshot.
 // - Sealed values are plain bytes on disk. They are trusted when loaded, as only this node writes its store.
 import type { AnyBehavior, Context } from '@troupe/actors'
-import { type BehaviorNames, namesIn, perThread, seal, type Sealed, sealedFrom, unseal } from '@troupe/actors/hosting'
+import { type BehaviorNames, namesIn, type Sealed } from '@troupe/actors/hosting'
+import { perThread, seal, sealedFrom, unseal } from '@troupe/actors/internal'
 import type { Store } from '../../disk/store.ts'
 import type { Entry } from '../../log/messages.ts'
 import type { Vote } from '../../decree/messages.ts'

@@ -5,8 +5,8 @@
 // - Nothing here moves data. A node is taken out of the member tables, as in a leave, and the new owners catch up.
 // - Each step follows from what the nodes report, so any node can repeat an interrupted operation.
 import { after, BehaviorUnavailable, InvalidCall, NodeLost, select, settled } from '@troupe/actors'
-import { clock, retry, type Sends, type Site, sites } from '@troupe/actors/hosting'
-import type { DataHost, ReplicaMoveOptions } from '@troupe/actors/internal'
+import { type Sends, type Site, sites } from '@troupe/actors/hosting'
+import { clock, type DataHost, type ReplicaMoveOptions, retry } from '@troupe/actors/internal'
 import { reopenKeys } from '../../sharding/keys/reopen-keys.ts'
 import { storedFolders } from '../replica-store.ts'
 import { GroupView } from './group-view.ts'

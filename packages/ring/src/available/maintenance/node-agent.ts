@@ -9,13 +9,12 @@ import {
   detached,
   findOrSpawn,
   isGone,
-  perThread,
   pinToNode,
   type Sends,
   type Site,
   sites,
-  spawnRoot,
 } from '@troupe/actors/hosting'
+import { perThread, spawnRoot } from '@troupe/actors/internal'
 import { nameOnNode } from '../../sharding/group.ts'
 import { storedFolders } from '../replica-store.ts'
 import type { GroupReport } from './group-view.ts'

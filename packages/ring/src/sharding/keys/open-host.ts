@@ -1,8 +1,8 @@
 // Opens the host of a key's actor for a shard, as in `sharded(replicated(counter))`, and passes the key to it. Handlers
 // see the key as `ctx.key`.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { closing, type HostOptions, keyGate, lastingScope, openHosted, perThread } from '@troupe/actors/hosting'
-import { type KeyHostOptions, Semaphore } from '@troupe/actors/internal'
+import { type HostOptions, openHosted } from '@troupe/actors/hosting'
+import { closing, keyGate, type KeyHostOptions, lastingScope, perThread, Semaphore } from '@troupe/actors/internal'
 import type { GroupSettings } from '../group.ts'
 
 type Ctx = Context<object>

@@ -1,6 +1,6 @@
 // Lets the shard of a persistent group shed load: it refuses asks before it spawns their actors, and gives up idle keys.
 import type { AnyBehavior, Context } from '@troupe/actors'
-import { keyGate, persistentName } from '@troupe/actors/hosting'
+import { keyGate, persistentName } from '@troupe/actors/internal'
 import type { GroupSettings } from '../group.ts'
 import type { KeyedActor } from './keyed-actor.ts'
 

@@ -3,7 +3,7 @@
 // Invariant: the handle equals the one that `system.spawn` has returned, so its refs take the same route.
 /* oxlint-disable typescript/no-explicit-any -- as in `ctx.self`, only the names of the handlers are known */
 import { type AnyBehavior, type Context, type ContextOf, InvalidCall, type Keyed } from '@troupe/actors'
-import { ownGroup } from '@troupe/actors/hosting'
+import { ownGroup } from '@troupe/actors/internal'
 import { shardProxy } from '../shard-proxy.ts'
 
 /**

@@ -1,7 +1,8 @@
 // A shard opens a replicated key once, and remembers that. After a deletion or an accepted loss the key's replicas may be
 // gone, so the shards and each thread's proxies forget it, and the key's next call creates it again.
 import { behavior, type Context, node } from '@troupe/actors'
-import { declareTraits, perThread, type Sends, sites, spawnRoot, supports } from '@troupe/actors/hosting'
+import { declareTraits, type Sends, sites } from '@troupe/actors/hosting'
+import { perThread, spawnRoot, supports } from '@troupe/actors/internal'
 import type { KeyedActor } from './keyed-actor.ts'
 
 type LiveKeys = Map<string, KeyedActor>
