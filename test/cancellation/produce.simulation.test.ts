@@ -152,7 +152,7 @@ test('produce throws InvalidCall for a wrong argument or option', () =>
     // @ts-expect-error the function calls no goroutine
     expect(() => a.produce(async () => {})).toThrow('produce: pass a goroutine')
     // @ts-expect-error a producer cannot be supervised
-    expect(() => a.produce(out => count('returns', out), { localName: 'x' })).toThrow("there is no 'localName'")
+    expect(() => a.produce(out => count('returns', out), { localName: 'x' })).toThrow("there is no option 'localName'")
   }))
 
 const double = goroutine(import.meta, 'double', async (ctx, out: Sender<number>) => {

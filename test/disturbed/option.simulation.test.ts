@@ -233,6 +233,6 @@ test('`waiting` lists the goroutines that a passing test leaves behind', async (
 })
 
 test('a mistyped option is refused', async () => {
-  await expect(simulate(1, () => {}, { disturb: { move: true } as never })).rejects.toThrow("there is no 'move'")
+  await expect(simulate(1, () => {}, { disturb: { move: true } as never })).rejects.toThrow("there is no option 'move'")
   await expect(simulate(1, () => {}, { disturb: { moves: 1 } as never })).rejects.toThrow('must be true or false')
 })

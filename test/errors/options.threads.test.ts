@@ -58,10 +58,7 @@ test.each<[options: object, call: (options: never) => unknown]>([
   expect(await complaintsOf(() => call(options as never))).toContain(Object.keys(options).at(-1))
 })
 
-test('a warning comes once, and not for correct or undefined options', async () => {
-  const wrong = (): unknown => ref.with({ dedline: 1 } as never)
-  expect(await complaintsOf(wrong)).toMatch(/"dedline"; there are deadline, signal, caller, idempotencyKey$/)
-  expect(await complaintsOf(wrong)).toBe('')
+test('correct and undefined options pass', async () => {
   expect(await complaintsOf(() => ref.with({ deadline: 1, signal: undefined }))).toBe('')
   const dashboard = { url: 'http://localhost', token: 'a', port: 80, close() {} }
   const correct = (): unknown => [connect(dashboard), [shop].map(persistent), ring(['a']).assign(['k'], { bound: 2 })]

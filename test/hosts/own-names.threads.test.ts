@@ -84,5 +84,5 @@ test.for(['event store', 'shard gateway', 'keeper of replicas'])('hosts that go 
 test('traits need a definition, and known names', () => {
   expect(() => declareTraits('cart' as unknown as AnyBehavior, {})).toThrow('pass what behavior()')
   expect(() => declareTraits(replicated(lockServer), {})).toThrow('pass what behavior()')
-  expect(() => declareTraits(cart, { keys: true } as never)).toThrow("there is no 'keys'")
+  expect(() => declareTraits(cart, { keys: true } as never)).toThrow("there is no option 'keys'")
 })

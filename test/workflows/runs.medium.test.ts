@@ -351,7 +351,7 @@ describe('stuck runs', () => {
   test.each<[string, (ctx: Ctx) => Promise<unknown>, RegExp]>([
     ['awaits something else', () => new Promise(() => {}), /awaits something that is not from ctx/],
     ['nests steps', ctx => ctx.step('outer', () => ctx.step('inner', () => 1)), /step 'inner' inside a step/],
-    ['misspells an option', ctx => ctx.step('x', () => 1, { retries: 3 } as never), /there is no 'retries'/],
+    ['misspells an option', ctx => ctx.step('x', () => 1, { retries: 3 } as never), /there is no option 'retries'/],
     ['sleeps for no time', ctx => ctx.sleep(Number.NaN), /must be a number of ms, or a Date/],
     ['sleeps until no date', ctx => ctx.sleep(new Date('never')), /the Date is invalid/],
     ['throws an Error', () => Promise.reject(new Error('declined')), /declined \(to make a run fail, throw a refusal/],
@@ -462,7 +462,7 @@ describe('definitions', () => {
     [{ limit: { concurrency: 0 } }, /limit.concurrency is 0/],
     [{ limit: {} }, /needs concurrency, rate or both/],
     [{ input: {} }, /must be a Standard Schema/],
-    [{ retries: 3 }, /there is no 'retries'/],
+    [{ retries: 3 }, /there is no option 'retries'/],
   ])('%o is refused', (wrong, message) => {
     expect(() => workflow(import.meta, { name: 'wrong', run: async () => {}, ...wrong } as never)).toThrow(message)
   })

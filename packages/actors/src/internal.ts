@@ -1,7 +1,7 @@
 // @troupe/actors/internal: what only Troupe's own packages need. Any release may change or remove these names.
 export { type Layer, layersOf } from './api/wrapper.ts'
 export { backoffMs } from './client/backoff.ts'
-export { warnOfOptions } from './client/option-warnings.ts'
+export { checkOptions } from './client/check-options.ts'
 export { refExpander, refShortener } from './core/moving/ref-lists.ts'
 export { supports } from './core/peers/release.ts'
 export { ownCodec } from './core/values/sendable.ts'
@@ -107,5 +107,4 @@ export {
   unpipe,
 } from './hosting/routing/routing.ts'
 export { targetOf } from './hosting/routing/targets.ts'
-export { describeUnknownOption } from './hosting/unknown-option.ts'
 export { copyValue, isEqualValue } from './hosting/values.ts'

@@ -142,7 +142,7 @@ test('what makes no sense is refused', async () => {
   const options: [balance: unknown, says: string][] = [
     [true, 'createSystem: balance is true'],
     [() => ({ moves: [] }), 'pass'],
-    [{ each: 5 }, "there is no 'each'"],
+    [{ each: 5 }, "there is no option 'each'"],
     [{ every: 0 }, 'balance.every is 0'],
     [{ moves: '5' }, "balance.moves is the string '5'"],
     [{ policy: 'load' }, 'balance.policy is'],

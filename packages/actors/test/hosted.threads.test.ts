@@ -52,7 +52,7 @@ onBoth((the, threads) => {
     expect(() => hosted(undefined as never)).toThrow(InvalidCall)
     expect(() => keyed(system, friend, lists, '')).toThrow(/a group has a name/)
     const bad = composed(import.meta, 'bad', () => ({ state: () => 0, handlers: {}, hadlers: {} }) as never)
-    expect(() => bad(friend, 0)).toThrow(/there is no 'hadlers'/)
+    expect(() => bad(friend, 0)).toThrow(/there is no option 'hadlers'/)
     expect(() => bad({} as never, 0)).toThrow(/the first argument must be a behavior/)
     const all = await system.spawn(routed(friend, 'moveless', [0]))
     expect(await thrown(system.move(all.at('x'), thread(0)))).toBeInstanceOf(InvalidCall)

@@ -59,7 +59,7 @@ describe('definitions', () => {
       'a deadline in words',
       () =>
         any(behavior)(meta, { name: 'x', state: () => 0, handlers: { a() {} }, options: { a: { deadline: 'soon' } } }),
-      "behavior 'x': the deadline of 'a' is the string 'soon'; it must be a number above 0",
+      "behavior 'x': options of 'a': deadline is the string 'soon'; it must be a number above 0",
     ],
     [
       'an overflow that is none',
@@ -74,17 +74,17 @@ describe('definitions', () => {
     [
       'a part that there is none of',
       () => any(behavior)(meta, { name: 'x', ...fine, start() {} }),
-      "behavior 'x': there is no 'start'; there are name, version, state, handlers, started, stopping, snapshot, restore, upgrade, index, merge, schema, options, mailbox, supervision, checkpoint",
+      "behavior 'x': there is no option 'start' (did you mean 'started'?); there are name, version, state, handlers, started, stopping, snapshot, restore, upgrade, index, schema, options, mailbox, supervision, checkpoint",
     ],
     [
       'a rule that there is none of',
       () => any(behavior)(meta, { name: 'x', state: () => 0, handlers: only('a'), options: { a: { readOnly: true } } }),
-      "behavior 'x': options of 'a': there is no 'readOnly'; there are readonly, idempotent, deadline, interleave, cancellable, presence",
+      "behavior 'x': options of 'a': there is no option 'readOnly' (did you mean 'readonly'?); there are readonly, idempotent, deadline, interleave, cancellable, presence",
     ],
     [
       'a limit that there is none of',
       () => any(behavior)(meta, { name: 'x', ...fine, mailbox: { size: 1 } }),
-      "behavior 'x': mailbox: there is no 'size'; there are capacity, bytes, overflow",
+      "behavior 'x': mailbox: there is no option 'size'; there are capacity, bytes, overflow",
     ],
     [
       'supervision as a word',
@@ -109,7 +109,7 @@ describe('definitions', () => {
     [
       'a wrapper with a part that there is none of',
       () => any(wrapper)(meta, { name: 'w', state: () => 0, around() {}, started() {} }),
-      "wrapper 'w': there is no 'started'; there are name, state, around, readonly, perCopy, handlers",
+      "wrapper 'w': there is no option 'started' (did you mean 'state'?); there are name, state, around, readonly, perCopy, handlers",
     ],
     [
       'a way of supervision that is none',
@@ -158,13 +158,16 @@ describe('createSystem', () => {
     [{ threads: 0, askDeadline: NaN }, 'createSystem: askDeadline is NaN; it must be a number above 0'],
     [
       { thread: 2 },
-      "createSystem: there is no 'thread'; there are threads, askDeadline, turnLimit, mailbox, snapshot, vault, shedding, balance, tracing, node, dataDir, store, resourceLimits, offload, allowExitOnIdle, exitListeners, endWhileInspected, correctClock, replaceThreads, blockedAfter, endBlockedAfter",
+      "createSystem: there is no option 'thread' (did you mean 'threads'?); there are threads, askDeadline, turnLimit, mailbox, snapshot, vault, shedding, balance, tracing, node, dataDir, store, resourceLimits, offload, allowExitOnIdle, exitListeners, endWhileInspected, correctClock, replaceThreads, blockedAfter, endBlockedAfter",
     ],
     [
       { threads: 0, exitListeners: false },
       'createSystem: exitListeners is false; it must be one of at-process-exit, at-thread-end, never',
     ],
-    [{ threads: 0, mailbox: { size: 1 } }, "createSystem: mailbox: there is no 'size'; there are capacity, bytes"],
+    [
+      { threads: 0, mailbox: { size: 1 } },
+      "createSystem: mailbox: there is no option 'size'; there are capacity, bytes",
+    ],
     [{ threads: 0, mailbox: { capacity: -1 } }, 'createSystem: capacity is -1; it must be a number above 0'],
   ])('%j', async (options, text) => {
     const error = await thrown(createSystem(any(options)))
@@ -194,7 +197,7 @@ onBoth((the, threads) => {
     [
       'an option that there is none of',
       [counter, 0, { thread: 1 }],
-      "spawn: there is no 'thread'; there are on, name, pinned, wait",
+      "spawn: there is no option 'thread'; there are on, name, pinned, wait",
     ],
     [
       'a name as an option',
@@ -211,21 +214,25 @@ onBoth((the, threads) => {
   })
 
   test.each<[string, (ref: any) => unknown, string]>([
-    ['with nothing', ref => ref.with(), 'with(): pass an object with deadline, signal, caller or idempotencyKey'],
+    [
+      'with nothing',
+      ref => ref.with(),
+      'with: pass an object with deadline, signal, caller, idempotencyKey, and not undefined',
+    ],
     [
       'with a deadline of nothing',
       ref => ref.with({ deadline: 0 }),
-      'with({ deadline: 0 }): the deadline must be a number of ms above 0',
+      'with: deadline is 0; it must be a number above 0',
     ],
     [
       'with a deadline in words',
       ref => ref.with({ deadline: 'soon' }),
-      'with({ deadline: soon }): the deadline must be a number of ms above 0',
+      "with: deadline is the string 'soon'; it must be a number above 0",
     ],
     [
       'with a signal that is none',
       ref => ref.with({ signal: {} }),
-      'with({ signal }): the signal must be an AbortSignal',
+      'with: signal is an object; it must be an AbortSignal',
     ],
     [
       'looking up what is no behavior',

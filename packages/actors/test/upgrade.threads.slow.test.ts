@@ -140,7 +140,7 @@ test('what is no newer code is refused', async () => {
   )
   expect(await refused('counter-2')).toMatch(/^upgrade: the string 'counter-2' is not the URL of a module/)
   expect(await refused(version(2), { deadlines: 3 })).toBe(
-    `upgrade: there is no 'deadlines'; there are deadline, goroutines`,
+    `upgrade: there is no option 'deadlines' (did you mean 'deadline'?); there are deadline, goroutines`,
   )
   expect(await refused(version(2), { deadline: -1 })).toMatch(/^upgrade: deadline is -1/)
 })

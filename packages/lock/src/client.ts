@@ -1,14 +1,14 @@
 // The lock client: `mutex`, `semaphore` and `readWrite`. Each is a name at a lock server, cheap enough to create per
 // use.
 import { InvalidCall, type Ref } from '@troupe/actors'
-import { ownCodec, warnOfOptions } from '@troupe/actors/internal'
+import { checkOptions, ownCodec } from '@troupe/actors/internal'
 import { Acquisition, type Target } from './acquisition.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import type { LockPlatform } from './client-platform.ts'
 import type { HeldLock } from './held-lock.ts'
 import { ALL } from './lock.ts'
 import type { ServerReport } from './lock-report.ts'
-import { Busy, checkOptions } from './lock-errors.ts'
+import { Busy } from './lock-errors.ts'
 
 export type { Grant }
 
@@ -119,8 +119,8 @@ export function readWrite(locks: Ref<LockServer>, name: string, options: LockOpt
 }
 
 const DEFAULT_LEASE_MS = 10_000
-const ACQUIRE_OPTIONS = ['wait', 'lease', 'signal', 'permits'] satisfies (keyof PermitOptions)[]
-const LOCK_OPTIONS = ['owner', 'delay', 'renew', 'platform'] satisfies (keyof LockOptions)[]
+const ACQUIRE_OPTIONS = { wait: 'ms', lease: 'positive', signal: 'signal', permits: 'count' } as const
+const LOCK_OPTIONS = { owner: 'string', delay: 'ms', renew: 'boolean', platform: 'object' } as const
 
 class Acquirer implements Mutex<PermitOptions> {
   readonly name: string
@@ -131,7 +131,6 @@ class Acquirer implements Mutex<PermitOptions> {
     if (typeof target.locks?.ask !== 'object')
       throw new InvalidCall(`lock '${target.name}': the first argument must be the ref of a lock server`)
     checkOptions(`lock '${target.name}'`, options, LOCK_OPTIONS)
-    warnOfOptions('lock', options, { owner: 'string', delay: 'number', renew: 'boolean', platform: 'object' })
     this.name = target.name
     this.#target = target
   }
@@ -142,12 +141,9 @@ class Acquirer implements Mutex<PermitOptions> {
   #acquisition(options: PermitOptions): Acquisition {
     checkOptions(`lock '${this.name}'`, options, ACQUIRE_OPTIONS)
     const { wait = Infinity, lease = DEFAULT_LEASE_MS, signal, permits = 1 } = options
-    if (!(wait >= 0)) throw new InvalidCall(`lock '${this.name}': wait is ${String(wait)}; it must be a number of ms`)
-    if (signal && typeof signal.addEventListener !== 'function')
-      throw new InvalidCall(`lock '${this.name}': signal must be an AbortSignal`)
     const target = this.#target
     const wants = target.kind === 'write' ? target.permits : permits
-    return new Acquisition(target, wants, wait, lease, signal ?? undefined)
+    return new Acquisition(target, wants, wait, lease, signal)
   }
   async acquire(options: PermitOptions = {}): Promise<HeldLock> {
     return await this.#acquisition(options).run()

@@ -7,7 +7,7 @@
 // - The pass of a shared lock also has the oldest holder's token. So all current holders are admitted, and any token
 //   older than all of theirs is refused.
 import { type AnyBehavior, type Behavior, type HandlersOf, type InitOf, type StateOf, wrapper } from '@troupe/actors'
-import { ownCodec, warnOfOptions } from '@troupe/actors/internal'
+import { checkOptions, ownCodec } from '@troupe/actors/internal'
 import { NoToken, StaleToken } from './lock-errors.ts'
 
 /**
@@ -92,7 +92,7 @@ export function fenced<B extends AnyBehavior, const Open extends keyof HandlersO
   inner: B,
   options: { open?: readonly Open[] } = {},
 ): Fenced<B, Open> {
-  warnOfOptions('fenced', options, { open: 'object' })
+  checkOptions('fenced', options, { open: 'array' })
   const { open = [] } = options
   return fencing(inner, { open }) as never
 }

@@ -3,8 +3,7 @@
 // Invariant: an error is identified by its `code` everywhere. The client makes it an instance of its class on the
 // calling thread. After crossing threads again it is a plain Refusal with the same code and data, which
 // `Busy.is(error)` also recognizes.
-import { InvalidCall, Refusal } from '@troupe/actors'
-import { describeUnknownOption } from '@troupe/actors/internal'
+import { Refusal } from '@troupe/actors'
 import type { WaitStep } from './deadlock.ts'
 import { ALL } from './lock.ts'
 
@@ -115,16 +114,6 @@ const more = [LockRequestInvalid, StaleToken, NoToken]
 const byCode = new Map<string, new (data: never, about: { cause?: unknown }) => Refusal>(
   [...classes, ...more].map(Class => [Class.code, Class as never]),
 )
-
-/**
- * Throws InvalidCall for an unknown option. A misspelt `wait` would otherwise be ignored, and the caller wait forever.
- */
-export function checkOptions(what: string, options: object, known: readonly string[]): void {
-  if (typeof options !== 'object' || options === null)
-    throw new InvalidCall(`${what}: ${String(options)} is not an object with options; there are ${known.join(', ')}`)
-  const unknownOption = describeUnknownOption(options, known)
-  if (unknownOption !== undefined) throw new InvalidCall(`${what}: ${unknownOption}`)
-}
 
 /** Converts a plain Refusal with a lock error's code into an instance of that class. Returns other errors unchanged. */
 export function lockErrorOf(error: unknown): unknown {

@@ -12,11 +12,10 @@
 //   So does the server of a key that starts soon after the loss of a node or thread.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
 import { declareTraits } from '@troupe/actors/hosting'
-import { isPersistent, ownCodec, recoveredAt, restoredAt, sinceStateLoss } from '@troupe/actors/internal'
+import { checkOptions, isPersistent, ownCodec, recoveredAt, restoredAt, sinceStateLoss } from '@troupe/actors/internal'
 import { lockInspection } from './inspection.ts'
 import {
   Busy,
-  checkOptions,
   LockCycle,
   LockGivenUp,
   LockMismatch,

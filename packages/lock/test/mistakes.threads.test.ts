@@ -12,7 +12,9 @@ test('options that are not there are refused, with those that are', async () => 
   await expect(m.acquire(wrong({ timeout: 50 }))).rejects.toThrow(
     "lock 'm': there is no option 'timeout'; there are wait, lease, signal, permits",
   )
-  await expect(m.acquire(wrong(5_000))).rejects.toThrow("lock 'm': 5000 is not an object with options")
+  await expect(m.acquire(wrong(5_000))).rejects.toThrow(
+    "lock 'm': pass an object with wait, lease, signal, permits, and not 5000",
+  )
   expect(() => mutex(locks, 'm', wrong({ lease: 50 }))).toThrow(InvalidCall)
   await expect(system.spawn(lockServer, wrong({ leases: 5 }))).rejects.toThrow("there is no option 'leases'")
   expect((await locks.ask.inspect()).locks).toBe(0)

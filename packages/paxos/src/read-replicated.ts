@@ -13,7 +13,7 @@ import {
   type Sealed,
   type StoredActor,
 } from '@troupe/actors/hosting'
-import { dataPath, describeUnknownOption } from '@troupe/actors/internal'
+import { checkOptions, dataPath } from '@troupe/actors/internal'
 import { openStoppedStore } from './disk/stopped-store.ts'
 import type { Store } from './disk/store.ts'
 import { GroupRefused } from './hosting/group-errors.ts'
@@ -56,8 +56,7 @@ export function readReplicated<B extends AnyBehavior>(
   options: { readonly name?: string } = {},
 ): StoredGroup<StateOf<B>> {
   const invalid = (why: string): InvalidCall => new InvalidCall(`readReplicated: ${why}`)
-  const unknownOption = describeUnknownOption(options, ['name'])
-  if (unknownOption !== undefined) throw invalid(unknownOption)
+  checkOptions('readReplicated', options, { name: 'string' })
   if (typeof dataDir !== 'string') throw invalid('the second argument must be the path of a folder')
   if (isHosted(behavior) || typeof behavior?.handlers !== 'object')
     throw invalid('pass the behavior itself, without replicated(…) or sharded(…)')

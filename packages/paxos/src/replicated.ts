@@ -4,7 +4,7 @@
 // Invariant: invalid options are refused here, before anything starts. Options do not change a group that exists.
 import { type Behavior, InvalidCall, type ProtocolOf, type Ref, type ReplyOf } from '@troupe/actors'
 import { withKey } from '@troupe/actors/hosting'
-import { describeUnknownOption, ownCodec, warnOfOptions } from '@troupe/actors/internal'
+import { checkOptions, ownCodec } from '@troupe/actors/internal'
 import { STALE } from './hosting/replica-client.ts'
 import { replicatedHost } from './hosting/replica-actor.ts'
 import { type GroupSpec, MAX_REPLICAS } from './hosting/replica-spec.ts'
@@ -71,12 +71,15 @@ export function replicated<I extends unknown[], S, H>(
   b: Behavior<I, S, H>,
   options: ReplicatedOptions = {},
 ): Behavior<I, S, H> {
+  checkOptions(`replicated '${options?.name ?? b?.name}'`, options, OPTION_NAMES)
   const { name = b?.name, replicas = 3, nodes, placement, durable = true, acceptReplay = false, ...others } = options
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('replicated: the name of a group must be a string that is not empty')
   const wrong = findInvalidOption({ replicas, nodes, placement, durable, acceptReplay, ...others })
   if (wrong !== undefined) throw new InvalidCall(`replicated '${name}': ${wrong}`)
-  warnOfOptions('replicated: quorums', others.quorums, { prepare: 'number', accept: 'number' })
+  if (others.quorums !== undefined)
+    checkOptions(`replicated '${name}': quorums`, others.quorums, { prepare: 'count', accept: 'count' })
+  if (typeof others.reads === 'object') checkOptions(`replicated '${name}': reads`, others.reads, ['lease', 'drift'])
   try {
     quorumsOf(
       Array.from({ length: replicas }, (_, at) => String(at)),
@@ -107,12 +110,8 @@ const OPTION_NAMES = [
   'acceptReplay',
   'placement',
 ]
-/**
- * Describes the first invalid option, if any. Unknown options are errors, as a misspelt one would be ignored silently.
- */
+/** Describes the first option whose value is invalid, if any. */
 function findInvalidOption(options: Partial<Record<keyof ReplicatedOptions, unknown>>): string | undefined {
-  const unknownOption = describeUnknownOption(options, OPTION_NAMES)
-  if (unknownOption !== undefined) return unknownOption
   const {
     replicas,
     nodes,

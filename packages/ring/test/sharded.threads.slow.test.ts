@@ -213,7 +213,7 @@ describe.each([
     for (const key of [1, '\ud800', undefined]) expect(() => group.at(key as never)).toThrow(InvalidCall)
     expect(() => sharded(tally, { init: 0, shards: 0 })).toThrow(InvalidCall)
     expect(() => sharded(tally, { init: 0, idle: -1 })).toThrow(InvalidCall)
-    expect(() => sharded(tally, { init: 0, shard: 3 } as never)).toThrow(/there is no 'shard'/)
+    expect(() => sharded(tally, { init: 0, shard: 3 } as never)).toThrow(/there is no option 'shard'/)
     expect(await thrown(system.spawn(sharded(tally, { init: 0 }), { on: thread(0) }))).toBeInstanceOf(InvalidCall)
   })
 })

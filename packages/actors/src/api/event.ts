@@ -6,8 +6,8 @@
 // - A turn's events are delivered in order, after the turn has ended without a fault.
 // - The actor retains its last 100 events for followers that reconnect.
 // - A durable event is stored before the end of its turn is visible, and can also be read from the store.
+import { checkOptions } from '../client/check-options.ts'
 import { ActorRef } from '../core/actors/ref.ts'
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
 import { scopeOwner } from '../core/context/thread.ts'
@@ -129,7 +129,7 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
 }
 
 function storeOf(name: string, options: EventOptions): EventStore | undefined {
-  checkOptionKeys(`event '${name}'`, options, ['durable'] satisfies (keyof EventOptions)[])
+  checkOptions(`event '${name}'`, options, ['durable'] satisfies (keyof EventOptions)[])
   const { durable } = options
   if (durable === undefined) return undefined
   if (typeof durable?.['~takes'] !== 'function')

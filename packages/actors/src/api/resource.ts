@@ -3,7 +3,7 @@
 //
 // Invariant: the declaration holds no value. So systems in one process share nothing, and a moved actor finds the value
 // of its new thread.
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { describeValue, InvalidCall } from '../core/errors.ts'
 import {
   type DeclaredResource,
@@ -55,7 +55,7 @@ export function resource<T>(name: string, definition: ResourceDefinition<T>): Re
 /** Validates a definition for JavaScript callers. Throws InvalidCall. */
 export function checkResourceDefinition<T>(what: string, definition: ResourceDefinition<T>): void {
   if (typeof definition?.open !== 'function') throw new InvalidCall(`${what}: pass { open }, a function that opens it`)
-  checkOptionKeys(what, definition, ['open', 'close'])
+  checkOptions(what, definition, ['open', 'close'])
   if (definition.close !== undefined && typeof definition.close !== 'function')
     throw new InvalidCall(`${what}: close must be a function`)
 }

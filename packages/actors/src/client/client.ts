@@ -7,10 +7,10 @@
 // - Arguments are encoded at the moment of the call.
 // - A queued tell does not time out while the tells ahead of it make progress.
 import { type CallBody, encodeArguments, call, queryOf, encodeKey } from './call.ts'
+import { checkOptions } from './check-options.ts'
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
 import { Feeds } from './feeds.ts'
-import { warnOfOptions, warnOnce } from './option-warnings.ts'
 import { type ClientOptions, type LocalGateway, Requests } from './requests.ts'
 
 /** The default type argument of `client`. It makes the compiler ask for the type of a gateway. */
@@ -31,17 +31,16 @@ export function client<Gateway extends { readonly '~doors': unknown }>(
   options?: ClientOptions,
 ): Client<Gateway>
 export function client(to: string | URL | object, options: ClientOptions = {}): unknown {
-  warnOfOptions('client', options, {
+  checkOptions('client', options, {
     headers: 'function',
     fetch: 'function',
-    calls: 'string',
+    calls: ['http', 'websocket'],
     state: 'function',
     changed: 'function',
     problem: 'function',
   })
   const requests = new Requests(to as string | URL | LocalGateway, options)
-  const { problem = console.error, calls = 'http' } = options
-  if (!['http', 'websocket'].includes(calls)) warnOnce("client: calls must be 'http' or 'websocket'")
+  const { problem = console.error } = options
   const deps = { requests, feeds: new Feeds(requests, options), problem, tells: new Map<string, Promise<number>>() }
   return lazyRecord(door => remote(deps, `/${door}`, {}))
 }
@@ -68,13 +67,6 @@ export type HookOptions = CallOptions & { readonly '~restart'?: () => void }
  * type decides which are visible.
  */
 function remote(deps: ClientDeps, path: string, options: CallOptions): object {
-  warnOfOptions('with', options, {
-    deadline: 'number',
-    idempotencyKey: 'string',
-    signal: 'object',
-    problem: 'function',
-    state: 'function',
-  })
   const { requests, feeds, tells } = deps
   // a microtask, so that an error in the application's callback cannot break the client
   const problem = (error: Error): void => queueMicrotask(() => (options.problem ?? deps.problem)(error))
@@ -96,7 +88,16 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
   return {
     '~target': [requests, path, options] satisfies Target,
     at: (key: string) => remote(deps, `${path}/${encodeKey(key)}`, options),
-    with: (more: CallOptions) => remote(deps, path, { ...options, ...more }),
+    with(more: CallOptions) {
+      checkOptions('with', more, {
+        deadline: 'positive',
+        idempotencyKey: 'string',
+        signal: 'signal',
+        problem: 'function',
+        state: 'function',
+      })
+      return remote(deps, path, { ...options, ...more })
+    },
     ask: lazyRecord(
       name =>
         async (...args: unknown[]) =>
@@ -110,7 +111,7 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
     live: (read: string, listener: (answer: unknown) => void, ...args: unknown[]) =>
       follow(args.length === 0 ? read : `${read}?${queryOf(args)}`, listener, () => {}),
     on(event: string, listener: (data: unknown) => void, following: FollowOptions = {}) {
-      warnOfOptions('on', following, { past: 'number', missed: 'function' })
+      checkOptions('on', following, { past: 'whole', missed: 'function' })
       const { missed = () => problem(failure('missed', `events of ${path}/${event} may be missing`)) } = following
       const { '~restart': restart = missed } = options as HookOptions
       return follow(`${event}?past=${following.past ?? 0}`, listener, isAtLogin => (isAtLogin ? restart() : missed()))

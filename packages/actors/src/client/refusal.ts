@@ -1,5 +1,6 @@
-// The errors that clients and servers share: TroupeError, the base class of all others (core/errors.ts), and Refusal,
-// with which a handler rejects a call. Pages import the modules that declare refusals, so this file loads anywhere.
+// The errors that clients and servers share: TroupeError, the base class of all others (core/errors.ts), InvalidCall,
+// and Refusal, with which a handler rejects a call. Pages import the modules that declare refusals, so this file loads
+// anywhere.
 //
 // Invariants:
 // - The caller gets the same class with the same `code`, `data` and `ran`, wherever the actor is.
@@ -44,6 +45,13 @@ export class TroupeError extends Error {
   }
   override get name(): string {
     return this.constructor.name
+  }
+}
+
+/** The call can never work: an option is wrong, or a thread does not exist. */
+export class InvalidCall extends TroupeError {
+  constructor(message: string, about?: ErrorAbout) {
+    super('invalid-call', message, about)
   }
 }
 

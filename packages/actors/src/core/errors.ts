@@ -3,9 +3,10 @@
 //
 // An error crosses threads as plain data (`packError`, `unpackError`), and keeps its class and fields, so `instanceof`
 // and `code` work on any thread. The value that a handler threw becomes `cause`.
-import { type ActorId, type ErrorAbout, type Ran, Refusal, TroupeError } from '../client/refusal.ts'
+import { type ActorId, type ErrorAbout, InvalidCall, type Ran, Refusal, TroupeError } from '../client/refusal.ts'
 
-export { refusal, Refusal, TroupeError } from '../client/refusal.ts'
+export { describeValue } from '../client/check-options.ts'
+export { InvalidCall, refusal, Refusal, TroupeError } from '../client/refusal.ts'
 export type { ActorId, ErrorAbout, Ran, RefusalKind } from '../client/refusal.ts'
 
 /** Creates the base class of an error with a fixed code. */
@@ -115,8 +116,6 @@ export class CloseIncomplete extends TroupeError {
 }
 /** The channel is closed: nothing more can be sent, and it cannot be closed again. */
 export class ChannelClosed extends coded('channel-closed') {}
-/** The call can never work: an option is wrong, or a thread does not exist. */
-export class InvalidCall extends coded('invalid-call') {}
 
 /** True if the error reports a lost thread or node. */
 export function isLoss(error: unknown): error is TroupeError {
@@ -267,29 +266,6 @@ function rebuildError(packed: PackedError): TroupeError {
   classes ??= new Map([...ASK_ERRORS, ...OTHER_ERRORS].map(ErrorClass => [new ErrorClass('').code, ErrorClass]))
   const Class = classes.get(code)
   return Class ? new Class(message, about) : new TroupeError(code, message, about)
-}
-
-/** Describes an invalid argument for an error message. */
-export function describeValue(value: unknown): string {
-  switch (typeof value) {
-    case 'function':
-      return `the function ${value.name || 'without a name'}`
-    case 'object':
-      return value === null ? 'null' : 'an object'
-    case 'string':
-      if (/-----BEGIN|password\s*=/i.test(value)) return 'a string that may hold a secret'
-      return `the string '${withoutLogin(value)}'`
-    case 'symbol':
-      return 'a symbol'
-    default:
-      return String(value)
-  }
-}
-
-/** Hides the user and password of a URL: errors end up in logs. */
-function withoutLogin(text: string): string {
-  const [start, end] = [text.indexOf('://') + '://'.length, text.lastIndexOf('@')]
-  return text.includes('://') && end > start ? `${text.slice(0, start)}***${text.slice(end)}` : text
 }
 
 /** Returns the message of any thrown value. Never throws. */

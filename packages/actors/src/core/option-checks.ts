@@ -1,11 +1,12 @@
-// The check of one option, and the wording of its error. `call` names the calling function in the error.
+// The check of one value, for arguments and for options that no rule of `checkOptions` describes. `call` names the
+// calling function in the error.
 //
 // Invariant: the checks for one kind of value pass `undefined`, which stands for the default.
-import { describeValue, InvalidCall } from './errors.ts'
+import { invalidOption } from '../client/check-options.ts'
 
 /** Throws InvalidCall unless `isValid`. `wanted` completes the sentence "it must be". */
 export function checkOption(call: string, name: string, value: unknown, isValid: boolean, wanted: string): void {
-  if (!isValid) throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be ${wanted}`)
+  if (!isValid) throw invalidOption(call, name, value, wanted)
 }
 
 export function checkFlag(call: string, name: string, value: boolean | undefined): void {

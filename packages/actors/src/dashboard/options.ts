@@ -2,9 +2,9 @@
 //
 // Invariant: each default is the safe choice, and only `true` turns a permission on.
 import { randomBytes } from 'node:crypto'
+import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { checkFlag, checkOption } from '../core/option-checks.ts'
-import { describeUnknownOption } from '../hosting/unknown-option.ts'
 import type { Gateway } from '../http/gateway.ts'
 import type { Permissions } from '../inspect/inspector.ts'
 
@@ -63,10 +63,7 @@ const TOKEN_BYTES = 24
 
 /** Throws InvalidCall. */
 export function permissionsOf(call: string, options: InspectOptions, known = INSPECT_OPTIONS): Permissions {
-  const isObject = typeof options === 'object' && options !== null
-  checkOption(call, 'the second argument', options, isObject, 'an object of options')
-  const unknownOption = describeUnknownOption(options, known)
-  if (unknownOption !== undefined) throw new InvalidCall(`${call}: ${unknownOption}`)
+  checkOptions(call, options, known)
   const { actions = false, state = false, maxStateChars = DEFAULT_MAX_STATE_CHARS } = options
   checkFlag(call, 'actions', actions)
   checkFlag(call, 'state', state)

@@ -1,5 +1,5 @@
 // Opens a store in a directory, with an exclusive lock.
-import { warnOfOptions } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import type { Disk } from './disk.ts'
 import { lockDirectory } from './lock.ts'
 import { makeDirectory, NodeDisk } from './node-disk.ts'
@@ -17,7 +17,7 @@ export async function openStore<S extends Store = Store>(
   options: StoreOptions = {},
   kind: StoreKind<S> = Store as unknown as StoreKind<S>,
 ): Promise<S> {
-  warnOfOptions('openStore', options, { segment: 'number', reserve: 'number' })
+  checkOptions('openStore', options, { segment: 'count', reserve: 'whole' })
   makeDirectory(directory)
   const unlock = await lockDirectory(directory)
   let disk: NodeDisk | undefined

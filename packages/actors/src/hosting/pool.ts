@@ -11,10 +11,11 @@ import type { AnyBehavior, Context, Ended } from '../api/behavior.ts'
 import { checkInner } from '../api/inner-behavior.ts'
 import type { Ref } from '../api/ref.ts'
 import { copySchemas } from '../api/takes.ts'
+import { checkOptions } from '../client/check-options.ts'
 import type { Address } from '../core/actors/address.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { BalanceThread } from '../core/balance/thread.ts'
-import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
+import { type BehaviorValue, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
 import { FOLLOW } from '../core/behaviors/built-in.ts'
 import { dispatcher, shortcut } from '../core/behaviors/dispatcher.ts'
 import type { Method } from '../core/behaviors/protocol.ts'
@@ -118,7 +119,7 @@ export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = 
     persistent: 'is stored by its key, and members have none; spawn sharded(persistent(…))',
     pool: 'is a pool already; give one pool a larger size',
   })
-  checkOptionKeys('pool', options, ['size', 'strategy'])
+  checkOptions('pool', options, ['size', 'strategy'])
   const { size, strategy = 'leastBusy' } = options
   const isSize = size === undefined || (Number.isInteger(size) && size >= 1 && size <= MAX_SIZE)
   checkOption('pool', 'size', size, isSize, `a whole number from 1 to ${MAX_SIZE}`)

@@ -2,7 +2,7 @@
 //
 // Invariant: the pauses are those of `select`, so they run in simulated time, too.
 import { after, select } from '../api/select.ts'
-import { warnOfOptions } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { type RetryLog, retryLogOf } from '../core/turns/overload/retry-log.ts'
 import { receiver, type Sends } from './host.ts'
 
@@ -27,7 +27,7 @@ export async function retry<T>(
   options: RetryOptions,
   attempt: () => T | undefined | false | Promise<T | undefined | false>,
 ): Promise<T | undefined> {
-  warnOfOptions('retry', options, { every: 'number', within: 'number', signal: 'object' })
+  checkOptions('retry', options, { every: 'ms', within: 'ms', signal: 'signal' })
   const { every, within = Infinity, signal } = options
   for (let paused = 0; ; paused += every) {
     const result = await attempt()

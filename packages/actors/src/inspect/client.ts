@@ -5,8 +5,8 @@
 // - `GET api/logs` is a stream of server-sent events, each with one LogLine. `?follow=false` ends after the recent ones.
 // - An error has a status of STATUS_OF_ERROR, and the body `{ code, message }`.
 // The link to the page has the token in its fragment, `#token=…`, which browsers send to no server.
+import { checkOptions } from '../client/check-options.ts'
 import { eventsOf } from '../client/event-stream.ts'
-import { warnOfOptions } from '../client/option-warnings.ts'
 import {
   InspectError,
   type InspectErrorCode,
@@ -31,9 +31,10 @@ const PROFILE_TIMEOUT_MS = 60_000 + VIEW_TIMEOUT_MS
 
 /** Returns the inspector of the dashboard at a URL. It sends nothing until it is used. */
 export function connect(options: ConnectOptions): Inspector {
+  // The argument may be a whole Dashboard or RunningDashboard, whose other fields are not options.
+  const isDashboard = options instanceof Object && ('close' in options || 'pid' in options)
+  if (!isDashboard) checkOptions('connect', options, { url: 'any', token: 'string' })
   const { url, token } = options
-  // With a token, no option can be misspelt. The argument may then be a whole dashboard, which has more fields.
-  if (typeof token !== 'string') warnOfOptions('connect', options, { url: 'string or object', token: 'string' })
   const base = new URL(url)
   const secret = token ?? new URLSearchParams(base.hash.slice(1)).get('token') ?? ''
   if (!/^[\x21-\x7e]*$/.test(secret))

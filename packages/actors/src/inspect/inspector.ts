@@ -4,7 +4,7 @@
 // - Without `actions`, nothing changes. Without `state`, no thread is asked for a user's value.
 // - An action is logged before it starts, and again if it fails. The line has none of the action's values.
 // - Equal queries within MAX_VIEW_AGE_MS share one view, except across an action, and for `canStop` and `move`.
-import { warnOfOptions } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { escapeControls } from '../core/actors/keys.ts'
 import { messageOf } from '../core/errors.ts'
 import { LOG_ENDPOINT } from '../runtime/inspection/endpoint.ts'
@@ -162,7 +162,7 @@ export class ClusterInspector implements Inspector {
   }
 
   logs(options: LogOptions = {}): AsyncIterable<LogLine> {
-    warnOfOptions('logs', options, { follow: 'boolean', signal: 'object' })
+    checkOptions('logs', options, { follow: 'boolean', signal: 'signal' })
     return followLogs(this.#cluster, () => this.attach(), this.#permissions.state, options)
   }
 

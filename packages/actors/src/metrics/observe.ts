@@ -6,7 +6,7 @@
 // - A source that does not answer in time is left out, and the others are still reported.
 // - Observing does not change the program's output: events that the program has no listener for are still printed.
 import { type Attributes, type BatchObservableResult, metrics, type MeterProvider } from '@opentelemetry/api'
-import { warnOfOptions } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { observeEvents, type ObserveEvents } from '../system/events/announcements.ts'
 import type { Events } from '../api/events.ts'
 import { receiver } from '../hosting/host.ts'
@@ -66,7 +66,7 @@ export async function observe(
   system: System,
   options: ObserveOptions & { meterProvider?: Pick<MeterProvider, 'getMeter'> } = {},
 ): Promise<AsyncDisposable & { close(): Promise<void> }> {
-  warnOfOptions('observe', options, { meterProvider: 'object', locks: 'object', groups: 'object' })
+  checkOptions('observe', options, { meterProvider: 'object', locks: 'object', groups: 'object' })
   const { meterProvider = metrics, locks = {}, groups = {} } = options
   const { core } = receiver(system)
   const readings = new Readings(system, core)

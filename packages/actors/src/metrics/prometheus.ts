@@ -5,7 +5,7 @@
 // - By default the server listens on loopback, and accepts only loopback host names, against DNS rebinding.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { warnOfOptions } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall } from '../core/errors.ts'
 import type { System } from '../system/system.ts'
 import { observe, type ObserveOptions } from './observe.ts'
@@ -67,7 +67,7 @@ export async function prometheus(system: System, options: ObserveOptions = {}): 
 
 /** Serves the metrics of a system for Prometheus and `curl`, at `/metrics`. Needs the same packages as `prometheus`. */
 export async function serveMetrics(system: System, options: ServeMetricsOptions = {}): Promise<ServedMetrics> {
-  warnOfOptions('serveMetrics', options, { port: 'number', host: 'string', locks: 'object', groups: 'object' })
+  checkOptions('serveMetrics', options, { port: 'whole', host: 'string', locks: 'object', groups: 'object' })
   const { port = DEFAULT_PORT, host = DEFAULT_HOST, locks = {}, groups = {} } = options
   const endpoint = await prometheus(system, { locks, groups })
   const server = createServer((request, response) => {

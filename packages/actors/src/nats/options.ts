@@ -2,7 +2,7 @@
 //
 // Invariant: `nats` returns plain data, which is sent to the hub's thread. That thread loads the transport, so the main
 // thread does not need the NATS client for it.
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
 import { isPem } from '../core/secret-files.ts'
@@ -51,7 +51,7 @@ export interface NatsSettings extends NatsOptions {
  * package `@nats-io/transport-node`. Throws InvalidCall if an option is wrong.
  */
 export function nats(options: NatsOptions): NodeTransport {
-  checkOptionKeys('nats', options, ['servers', 'credentials', 'tls', 'domains'] satisfies (keyof NatsOptions)[])
+  checkOptions('nats', options, ['servers', 'credentials', 'tls', 'domains'] satisfies (keyof NatsOptions)[])
   const { tls, domains } = options
   const { servers, logins } = serversOf(options.servers)
   const credentials = options.credentials === undefined ? sharedLogin(logins) : credentialsOf(options.credentials)
@@ -91,7 +91,7 @@ function credentialsOf(value: NonNullable<NatsOptions['credentials']>): typeof v
   )
 }
 function filesOf(value: NonNullable<NatsOptions['tls']>): typeof value {
-  checkOptionKeys('nats: tls', value, ['ca', 'cert', 'key'] satisfies (keyof typeof value)[])
+  checkOptions('nats: tls', value, ['ca', 'cert', 'key'] satisfies (keyof typeof value)[])
   for (const [name, path] of Object.entries(value)) refusePem(`tls: ${name}`, path)
   const invalid = Object.entries(value).find(([, path]) => typeof path !== 'string' || path === '')
   if (invalid === undefined && (value.cert === undefined) === (value.key === undefined)) return value

@@ -12,14 +12,8 @@ import type { Behavior } from '../api/behavior.ts'
 import type { EventKind } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
 import { type AnyWrapper, inside, outside, wrapped } from '../api/wrapper.ts'
-import {
-  type BehaviorValue,
-  checkOptionKeys,
-  define,
-  remake,
-  remaking,
-  type Wrap,
-} from '../core/behaviors/definition.ts'
+import { checkOptions } from '../client/check-options.ts'
+import { type BehaviorValue, define, remake, remaking, type Wrap } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { opened } from '../core/context/opening.ts'
 import { scopeOwner } from '../core/context/thread.ts'
@@ -357,7 +351,7 @@ export function reader<I extends unknown[], S, H, const E extends Record<string,
 }
 /** Returns the suffixes for handler and event names: `@cluster` for each source cluster, or one empty suffix. */
 function clustersIn(options: ReaderOptions): readonly string[] {
-  checkOptionKeys('reader', options, ['from'] satisfies (keyof ReaderOptions)[])
+  checkOptions('reader', options, ['from'] satisfies (keyof ReaderOptions)[])
   const { from } = options
   if (from === undefined) return ['']
   const all: readonly unknown[] = Array.isArray(from) ? from : [from]

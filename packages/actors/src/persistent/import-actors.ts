@@ -4,9 +4,9 @@
 // - Each actor is one commit, with its reminders. So an interruption leaves no key half imported.
 // - That commit only creates its key. So a repeat, or a running owner, loses nothing.
 import type { AnyBehavior } from '../api/behavior.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { KeyedRefs, RoutedRef } from '../core/actors/keyed-ref.ts'
 import { quoteKey } from '../core/actors/keys.ts'
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../core/errors.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { persistentName } from '../hosting/hosted.ts'
@@ -52,7 +52,7 @@ export async function importActors(
   actors: AsyncIterable<StoredActor> | Iterable<StoredActor>,
   options: ImportOptions = {},
 ): Promise<Imported> {
-  checkOptionKeys('importActors', options, ['name', 'refs'] satisfies (keyof ImportOptions)[])
+  checkOptions('importActors', options, ['name', 'refs'] satisfies (keyof ImportOptions)[])
   const defaultName = persistentName(behavior)
   if (defaultName === undefined) throw new InvalidCall('importActors: the second argument must be persistent(behavior)')
   const group = checkName('importActors: name', options.name ?? defaultName, MAX_GROUP_BYTES)

@@ -2,8 +2,8 @@
 // that no actor wakes.
 //
 // Invariant: a key that is stored during the whole listing appears exactly once.
+import { checkOptions } from '../client/check-options.ts'
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../core/errors.ts'
 import { checkChoice } from '../core/option-checks.ts'
 import type { Keyed } from '../hosting/hosted.ts'
@@ -45,7 +45,7 @@ const INTERNAL_STATUS = '~'
 export function keysOf<B>(group: Keyed<B>, options: KeysOptions = {}): AsyncGenerator<StoredKey, void> {
   const hasReplicas = group instanceof KeyedRefs && isReplicated(group.protocol)
   const refs = hasReplicas ? group : checkPersistentGroup('keysOf', group)
-  checkOptionKeys('keysOf', options, ['status', 'after'] satisfies (keyof KeysOptions)[])
+  checkOptions('keysOf', options, ['status', 'after'] satisfies (keyof KeysOptions)[])
   const { status } = options
   if (status?.[0] !== INTERNAL_STATUS) checkChoice('keysOf', 'status', status, RUN_STATUSES)
   if (hasReplicas) return listReplicatedKeys(refs.group.core as StoringThread, refs.group.name, options)

@@ -8,7 +8,7 @@ import type { AnyBehavior } from '../api/behavior.ts'
 import type { Turn as AnyContext } from '../api/identity.ts'
 import { checkInner } from '../api/inner-behavior.ts'
 import { copySchemas } from '../api/takes.ts'
-import { warnOnce } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import type { CallKey } from '../core/actors/call.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
 import type { KeyedRefs } from '../core/actors/keyed-ref.ts'
@@ -63,9 +63,8 @@ declareTraits(wrap, { label: '' })
  */
 export function persistent<B extends AnyBehavior>(behavior: B): B
 export function persistent<B extends AnyBehavior>(behavior: B, options?: unknown): B {
-  // `behaviors.map(persistent)` passes an index, which has no keys.
-  for (const name of Object.keys(options ?? {}))
-    warnOnce(`persistent: there is no option ${JSON.stringify(name)}; give options to sharded(), or to createSystem()`)
+  // `behaviors.map(persistent)` passes an index.
+  if (typeof options === 'object') checkOptions('persistent (give options to sharded or createSystem)', options!, [])
   return wrap(behavior as unknown as BehaviorValue) as unknown as B
 }
 

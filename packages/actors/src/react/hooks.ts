@@ -5,9 +5,9 @@
 // - No render shows data that belongs to other arguments.
 // - During server rendering no feed starts, and each hook is loading.
 import { useCallback, useEffect, useId, useMemo, useRef, useSyncExternalStore } from 'react'
+import { checkOptions } from '../client/check-options.ts'
 import type { Target } from '../client/client.ts'
 import type { ArgumentsIn, FeedState, Remote, ReplyIn } from '../client/door-types.ts'
-import { warnOfOptions } from '../client/option-warnings.ts'
 import { toJson } from '../client/value.ts'
 import { EMPTY, FeedStore, type Follow, type Snapshot, type Subscriber } from './feed-store.ts'
 
@@ -72,7 +72,7 @@ export function useEvents<Calls, Reads extends keyof Calls, Events, N extends ke
   event: N,
   options: EventsOptions<Events[N]> = {},
 ): EventsResult<Events[N]> {
-  warnOfOptions('useEvents', options, { past: 'number', keep: 'number', onEvent: 'function' })
+  checkOptions('useEvents', options, { past: 'whole', keep: 'whole', onEvent: 'function' })
   type List = Pick<EventsResult<Events[N]>, 'events' | 'missed'>
   const { past = 0 } = options
   const latest = useRef(options)

@@ -4,6 +4,7 @@
 // Invariants:
 // - A description is validated when it is created, so a mistake shows in the user's own stack trace.
 // - No error quotes a URL, which may contain a password or a key. Nor does `console.log` of a description.
+import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall } from '../core/errors.ts'
 
 /** The configuration of the database that stores persistent actors. `sqlite()` and `postgres()` create one. */
@@ -93,9 +94,7 @@ export function postgres(url: string, options: PostgresOptions = {}): PostgresDe
     const got = typeof url === 'string' ? ", or 'postgres://' to use only the PG* variables" : `, not ${typeof url}`
     throw new InvalidCall(`postgres() takes a URL such as 'postgres://user:password@host/database'${got}`)
   }
-  const unknown = Object.keys(options).find(name => !OPTIONS.includes(name))
-  if (unknown !== undefined)
-    throw new InvalidCall(`postgres() has no option '${unknown}'; it has ${OPTIONS.join(', ')}`)
+  checkOptions('postgres', options, OPTIONS)
   const { schema = 'troupe', lanes = 2, timeout = 3_000, migrate = true, password, ca } = options
   if (!Number.isInteger(lanes) || lanes < 1 || lanes > MAX_LANES) {
     throw new InvalidCall(`postgres(): lanes must be an integer from 1 to ${MAX_LANES}`)

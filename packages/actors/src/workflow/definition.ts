@@ -4,7 +4,7 @@
 // Invariant: the registry holds only definitions, never the state of a system.
 import type { IndexFields } from '../api/behavior.ts'
 import type { Schema } from '../api/takes.ts'
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { Limit, WorkflowContext } from './context.ts'
 import { checkDuration, checkFunction, checkLabel, checkLimit } from './options.ts'
@@ -52,7 +52,7 @@ const DEFINITION_KEYS = ['name', 'version', 'keep', 'limit', 'index', 'input', '
 
 /** Validates a definition for JavaScript callers. `behavior` checks the name and the version. Throws InvalidCall. */
 export function checkWorkflow(definition: AnyDefinition): void {
-  checkOptionKeys('workflow', definition, DEFINITION_KEYS)
+  checkOptions('workflow', definition, DEFINITION_KEYS)
   const { name, keep, limit, index, input, signals = {}, run } = definition
   const what = `workflow '${checkLabel('the name of a workflow', name)}'`
   checkFunction(`${what}: run`, run)

@@ -7,7 +7,7 @@
 // - After the function has ended it gets no more outcomes. Open calls are closed, and then a failed run's steps are
 //   undone one by one, the last first.
 import type { Log } from '../api/behavior.ts'
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { scopeOwner } from '../core/context/thread.ts'
 import { fromRefusal, toRefusal } from '../core/values/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
@@ -344,7 +344,7 @@ export class Execution {
       receive: (name: string | readonly string[], options?: ReceiveOptions) => {
         const names = [name].flat().map(one => checkLabel('the name of a signal', one))
         if (names.length === 0) throw new InvalidCall('ctx.receive: the list of names is empty')
-        if (options !== undefined) checkOptionKeys('ctx.receive', options, ['within'])
+        if (options !== undefined) checkOptions('ctx.receive', options, ['within'])
         const given = options?.within ?? Infinity
         // after downtime, `end - ctx.now()` is negative
         const within = checkDuration('ctx.receive: within', typeof given === 'number' ? Math.max(0, given) : given)
@@ -365,7 +365,7 @@ export class Execution {
     const definition = definitionOf(workflow)
     if (definition === undefined)
       throw new InvalidCall(`ctx.${kind}: ${describeValue(workflow)} is not a workflow; pass what workflow() returned`)
-    checkOptionKeys(`ctx.${kind}`, options, kind === 'child' ? ['key', 'group', 'undo'] : ['key', 'group'])
+    checkOptions(`ctx.${kind}`, options, kind === 'child' ? ['key', 'group', 'undo'] : ['key', 'group'])
     const { key, group, undo } = options
     if (key !== undefined) checkLabel(`ctx.${kind}: key`, key, MAX_NAME_BYTES)
     if (group !== undefined) checkLabel(`ctx.${kind}: group`, group, MAX_GROUP_BYTES)

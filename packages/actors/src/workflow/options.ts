@@ -2,7 +2,7 @@
 //
 // Invariant: a wrong option throws InvalidCall where it is given. Inside a workflow's function, that makes the run
 // stuck, with the message as its reason.
-import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
 import type { Limit, StepOptions } from './context.ts'
@@ -41,7 +41,7 @@ function checkCount(what: string, count: unknown, max: number): void {
 }
 
 export function checkLimit(what: string, limit: Limit): Limit {
-  checkOptionKeys(what, limit, LIMIT_OPTIONS)
+  checkOptions(what, limit, LIMIT_OPTIONS)
   const { name, concurrency, rate, priority = 0, group } = limit
   if (concurrency === undefined && rate === undefined) throw new InvalidCall(`${what} needs concurrency, rate or both`)
   if (name !== undefined) checkLabel(`${what}.name`, name)
@@ -50,7 +50,7 @@ export function checkLimit(what: string, limit: Limit): Limit {
   if (!(Number.isInteger(priority) && Math.abs(priority) <= MAX_PRIORITY))
     throw invalid(`${what}.priority`, priority, `an integer from -${MAX_PRIORITY} to ${MAX_PRIORITY}`)
   if (rate !== undefined) {
-    checkOptionKeys(`${what}.rate`, rate, ['count', 'per'])
+    checkOptions(`${what}.rate`, rate, ['count', 'per'])
     checkCount(`${what}.rate.count`, rate.count, Number.MAX_SAFE_INTEGER)
     if (!(Number.isFinite(rate.per) && rate.per > 0))
       throw invalid(`${what}.rate.per`, rate.per, 'a number of ms above 0')
@@ -59,13 +59,13 @@ export function checkLimit(what: string, limit: Limit): Limit {
 }
 
 export function checkStepOptions(what: string, options: StepOptions<never>): void {
-  checkOptionKeys(what, options, STEP_OPTIONS)
+  checkOptions(what, options, STEP_OPTIONS)
   const { undo, undoRefused = false, attempts, backoff, deadline, limit } = options
   if (typeof undoRefused !== 'boolean') throw invalid(`${what}: undoRefused`, undoRefused, 'true or false')
   if (undo !== undefined || undoRefused) checkFunction(`${what}: undo`, undo)
   if (attempts !== undefined) checkCount(`${what}: attempts`, attempts, Infinity)
   if (backoff !== undefined) {
-    checkOptionKeys(`${what}: backoff`, backoff, ['first', 'longest', 'jitter'])
+    checkOptions(`${what}: backoff`, backoff, ['first', 'longest', 'jitter'])
     checkDuration(`${what}: backoff.first`, backoff.first ?? 0)
     checkDuration(`${what}: backoff.longest`, backoff.longest ?? 0)
     const { jitter = 0 } = backoff

@@ -5,7 +5,7 @@
 // - A run is stored with the version at its start. Under older code it is stuck, and newer code takes any run.
 import { type Behavior, behavior, type Context, type Later } from '../api/behavior.ts'
 import { type Schema, takes } from '../api/takes.ts'
-import { warnOfOptions } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import type { Module } from '../core/behaviors/module-url.ts'
 import { remainingTime } from '../hosting/hosted.ts'
@@ -221,7 +221,7 @@ function result(ctx: Ctx): unknown {
 }
 
 async function timeline(ctx: Ctx, options: TimelineOptions | undefined): Promise<TimelineEntry[]> {
-  warnOfOptions('timeline', options, { after: 'number', limit: 'number', values: 'boolean' })
+  checkOptions('timeline', options ?? {}, { after: 'any', limit: 'any', values: 'boolean' })
   const rows = await keyDataOf(ctx).readRows(timelineQuery(options))
   return rows.map(([, text]) => timelineEntryOf(text, options?.values))
 }

@@ -29,7 +29,7 @@ import {
   environmentOf,
   writeCall,
 } from '@troupe/actors/hosting'
-import { copyValue, declareDataHost, describeUnknownOption, ownCodec, spawnRoot } from '@troupe/actors/internal'
+import { checkOptions, copyValue, declareDataHost, ownCodec, spawnRoot } from '@troupe/actors/internal'
 import { whenExpelled } from '@troupe/actors/internal'
 import { availableData } from './maintenance/data-host.ts'
 import { ensureAgent } from './maintenance/node-agent.ts'
@@ -129,10 +129,9 @@ export function available<B extends AnyBehavior>(
   b: B & Merges<B>,
   options: AvailableOptions<keyof HandlersOf<B> & string> = {},
 ): B {
+  checkOptions(`available '${options?.name ?? b?.name}'`, options, OPTION_NAMES)
   const { name = b?.name, copies = 3, write = 2, read = 1, least = 1, standIn, durable = true, merged } = options
   const invalid = (why: string): InvalidCall => new InvalidCall(`available '${name}': ${why}`)
-  const unknownOption = describeUnknownOption(options, OPTION_NAMES)
-  if (unknownOption !== undefined) throw invalid(unknownOption)
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('available: the name of a group must be a string that is not empty')
   const maxCopies = copies === 'all' ? Infinity : copies

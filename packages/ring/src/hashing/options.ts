@@ -2,6 +2,7 @@
 //
 // Invariant: an option that the strategy does not support is an error, and is never ignored. The caller expects it to
 // have an effect, and a ring whose options differ from its peers' silently sends keys to the wrong nodes.
+import { checkOptions } from '@troupe/actors/internal'
 import { hashNamed, type HashName } from './hash/hash.ts'
 import type { Settings, Strategy } from './strategies/placement.ts'
 import { RingError, formatValue } from './ring-error.ts'
@@ -35,9 +36,17 @@ const VIRTUAL_NODES = 160
 const TABLE_SIZE = 65_537
 const MAX_TABLE_SIZE = 2 ** 24
 
+/** Throws for an unknown or invalid option, with the RingError that all mistakes with a ring throw. */
+export const checkRingOptions: typeof checkOptions = (call, options, rules) => {
+  try {
+    checkOptions(call, options, rules)
+  } catch (error) {
+    throw badOption((error as Error).message)
+  }
+}
+
 export function resolveOptions(options: RingOptions): Settings {
-  for (const name of Object.keys(options))
-    if (!NAMES.includes(name)) throw badOption(`there is no option ${formatValue(name)}`)
+  checkRingOptions('ring', options, NAMES)
   const { strategy = 'ring', virtualNodes, tableSize } = options
   if (!STRATEGIES.includes(strategy))
     throw badOption(`there is no strategy ${formatValue(strategy)}: use one of ${STRATEGIES.join(', ')}`)

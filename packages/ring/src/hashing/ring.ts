@@ -10,8 +10,7 @@ import { describeRing } from './description.ts'
 import { hashNamed, type HashName } from './hash/hash.ts'
 import type { Key } from './hash/key-bytes.ts'
 import { nodesOf, type NodeSpec, type RingNode } from './node.ts'
-import { warnOfAssignOptions } from './option-warning.ts'
-import { resolveOptions, type RingOptions } from './options.ts'
+import { checkRingOptions, resolveOptions, type RingOptions } from './options.ts'
 import { placementOf, type Placement, type Settings, type Strategy } from './strategies/placement.ts'
 import { planOf, type Plan, type PlannableRing } from './plan.ts'
 import { preferenceList, Zones } from './preference.ts'
@@ -112,7 +111,7 @@ export class PlacedRing implements Ring, PlannableRing {
     return preferenceList(this.#placement, this.#zones, key, count).map(node => this.#ids[node]!)
   }
   assign<K extends Key>(keys: Iterable<K>, options: { readonly bound?: number } = {}): Map<K, string> {
-    warnOfAssignOptions(options)
+    checkRingOptions('assign', options, ['bound'])
     const { bound = DEFAULT_LOAD_BOUND } = options
     const list = [...keys]
     const hash = hashNamed(this.hash)

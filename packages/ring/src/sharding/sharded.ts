@@ -24,8 +24,14 @@ import {
   type Site,
   sites,
 } from '@troupe/actors/hosting'
-import { maintainIndex, noteKeyHost, openStoreFor, persistentName, spawnRoot } from '@troupe/actors/internal'
-import { warnOfOptions } from '@troupe/actors/internal'
+import {
+  checkOptions,
+  maintainIndex,
+  noteKeyHost,
+  openStoreFor,
+  persistentName,
+  spawnRoot,
+} from '@troupe/actors/internal'
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { askElsewhere } from './ask-elsewhere.ts'
 import { paced } from './pacing.ts'
@@ -70,15 +76,14 @@ export function sharded<I extends unknown[], S, H, F = unknown>(
   b: Behavior<I, S, H, F>,
   ...options: [] extends I ? [options?: ShardOptions & { init?: I[0] }] : [options: ShardOptions & { init: I[0] }]
 ): Hosted<Keyed<Behavior<I, S, H, F>>> {
+  const [given = {}] = options as [(ShardOptions & { init?: unknown })?]
+  checkOptions('sharded', given, { name: 'any', shards: 'any', idle: 'any', table: 'object', init: 'any' })
   const storedName = persistentName(b)
   const defaultIdle = storedName === undefined ? Infinity : PERSISTENT_IDLE_MS
-  const { name = storedName ?? b?.name, shards = 64, idle = defaultIdle, init, table, ...others } = options[0] ?? {}
+  const { name = storedName ?? b?.name, shards = 64, idle = defaultIdle, init, table } = given
   const isAvailableBehavior = typeof b === 'object' && isAvailable(b)
   if (isHosted(b) && b.name === undefined)
     throw new InvalidCall('sharded(…): this is a sharded group already: pass the behavior itself')
-  const unknownOptions = Object.keys(others)
-  if (unknownOptions.length > 0)
-    throw new InvalidCall(`sharded: there is no '${unknownOptions[0]}'; there are name, shards, idle, table, init`)
   if (typeof name !== 'string' || name === '')
     throw new InvalidCall('sharded: the name of a group must be a string that is not empty')
   if (!Number.isInteger(shards) || shards < 1 || shards > 4_096) {
@@ -111,7 +116,7 @@ export function copies<I extends unknown[], S, H>(
   b: Behavior<I, S, H>,
   options: { readonly name?: string; readonly within: number },
 ): Keyed<Behavior<I, S, H>> {
-  warnOfOptions('copies', options, { name: 'string', within: 'any' })
+  checkOptions('copies', options, { name: 'string', within: 'any' })
   const { name = b?.name, within } = options
   if (!(typeof within === 'number' && within > 0))
     throw new InvalidCall(`copies: within is a number of ms above 0, not ${String(within)}`)

@@ -4,7 +4,7 @@
 // is fenced off in a split network, like the actor of any key.
 import { type Behavior, type Hosted, InvalidCall, type Ref } from '@troupe/actors'
 import { hosted, isHosted, openHosted } from '@troupe/actors/hosting'
-import { describeUnknownOption, persistentName } from '@troupe/actors/internal'
+import { checkOptions, persistentName } from '@troupe/actors/internal'
 import { isAvailable } from '../available/available.ts'
 import { openGroup } from './sharded.ts'
 import { SINGLETON_KEY } from './singleton-start.ts'
@@ -37,8 +37,7 @@ export function singleton<I extends unknown[], S, H>(
     throw new InvalidCall('singleton: the name must be a string that is not empty')
   const group = name ?? persistentName(b) ?? b.name
   const invalid = (why: string): InvalidCall => new InvalidCall(`singleton '${group}': ${why}`)
-  const unknownOption = describeUnknownOption(options[0] ?? {}, ['name', 'init'])
-  if (unknownOption !== undefined) throw invalid(unknownOption)
+  checkOptions(`singleton '${group}'`, options[0] ?? {}, ['name', 'init'])
   if (isAvailable(b)) throw invalid('an available actor runs on several nodes at once; spawn available(…) by itself')
   return hosted(async (system, spawned) => {
     if (spawned.name !== undefined || spawned.on !== undefined)

@@ -131,14 +131,14 @@ describe('a query', () => {
     shopWith(withTotal, async ({ orders }) => {
       const { next } = await findKeys(orders, { orderBy: 'total', limit: 1 })
       const refused: [object, string][] = [
-        [{ customer: 'ann' }, "there is no 'customer'"],
+        [{ customer: 'ann' }, "there is no option 'customer'"],
         [{ orderBy: 'price' }, "no field 'price'"],
         [{ orderBy: ['total'] }, 'cannot name a field'],
         [{ where: 'total' }, 'where must be an object'],
         [{ where: Object.fromEntries('abcdefghijklmnopq'.split('').map(name => [name, 1])) }, 'up to 16'],
         [{ where: { customer: undefined } }, 'where.customer is undefined'],
         [{ where: { customer: 'x'.repeat(1001) } }, 'at most 1000 bytes'],
-        [{ where: { total: { in: [1] } } }, "there is no 'in'"],
+        [{ where: { total: { in: [1] } } }, "there is no option 'in'"],
         [{ reverse: 'false' }, 'true or false'],
         ...[{}, { gt: 1, lt: 'z' }].map((total): [object, string] => [{ where: { total } }, 'all of one type']),
         ...[{ gt: null }, { lt: undefined }, { prefix: 1 }].map((total): [object, string] => [
@@ -152,7 +152,7 @@ describe('a query', () => {
         [{ after: next, where: { total: { gt: 10 } } }, 'the same query'],
       ]
       for (const [options, message] of refused) await expect(findKeys(orders, options)).rejects.toThrow(message)
-      await expect(countKeys(orders, { customer: 'ann' } as never)).rejects.toThrow("there is no 'customer'")
+      await expect(countKeys(orders, { customer: 'ann' } as never)).rejects.toThrow("there is no option 'customer'")
     }))
 
   test('that mixes up numbers and bigints is reported once', () =>

@@ -6,7 +6,7 @@
 //   anonymously.
 // - A ref is not thenable, is compared by `id`, and allocates no closure per message.
 import type { Ask } from './ask.ts'
-import { warnOfOptions } from '../../client/option-warnings.ts'
+import { checkOptions, type OptionRules } from '../../client/check-options.ts'
 import type { CallKey } from './call.ts'
 import type { Address } from './address.ts'
 import type { Asker, From, KeyedTarget } from './ask.ts'
@@ -84,17 +84,17 @@ export interface AskLimits {
   '~listensAfterLoss'?: boolean
 }
 
-/** Troupe's own options, and the fields of a step, are inherited, so that a warning does not list them. */
-const ASK_OPTIONS = Object.assign(
+/** Troupe's own options, and the fields of a step, are inherited, so that an error does not list them. */
+export const ASK_OPTIONS: OptionRules<AskLimits> = Object.assign(
   Object.create({
     lasting: 'boolean',
     onLateReply: 'function',
-    attempt: 'number',
+    attempt: 'count',
     undoes: 'string',
     tookEffect: 'function',
     calledKeys: 'function',
-  }) as Record<'lasting' | 'onLateReply', string>,
-  { deadline: 'number', signal: 'object', caller: 'object', idempotencyKey: 'string' },
+  }) as Record<'lasting' | 'onLateReply', 'any'>,
+  { deadline: 'positive', signal: 'signal', caller: 'any', idempotencyKey: 'any' } as const,
 )
 
 export class ActorRef {
@@ -130,19 +130,10 @@ export class ActorRef {
 
   /** Returns a ref to the same actor that applies these limits to every ask. */
   with(limits: AskLimits): ActorRef {
-    if (typeof limits !== 'object' || limits === null) {
-      throw new InvalidCall('with(): pass an object with deadline, signal, caller or idempotencyKey')
-    }
-    warnOfOptions('with', limits, ASK_OPTIONS)
-    const { deadline, signal, caller, idempotencyKey } = limits
+    checkOptions('with', limits, ASK_OPTIONS)
+    const { caller, idempotencyKey } = limits
     if (idempotencyKey !== undefined) this.#checkIdempotencyKey(idempotencyKey)
     if (caller !== undefined) checkCaller(caller)
-    if (deadline !== undefined && !(deadline > 0)) {
-      throw new InvalidCall(`with({ deadline: ${deadline} }): the deadline must be a number of ms above 0`)
-    }
-    if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-      throw new InvalidCall('with({ signal }): the signal must be an AbortSignal')
-    }
     return this.bound(this.owner, { ...this.limits, ...limits })
   }
   #checkIdempotencyKey(key: unknown): void {
@@ -187,7 +178,11 @@ export class ActorRef {
    * Stops the actor after its current turn, or with `drain` after its mailbox is empty. Resolves when it has stopped.
    */
   stop(how: { drain?: boolean } = {}): Promise<void> {
-    warnOfOptions('stop', how, { drain: 'boolean' })
+    try {
+      checkOptions('stop', how, { drain: 'boolean' })
+    } catch (error) {
+      return Promise.reject(error as Error)
+    }
     const isSelf = this.owner?.address.equals(this.address) === true
     if (!isSelf) flush(this.owner) // Send the calling actor's held-back tells first, so the stop cannot overtake them.
     const { address } = this

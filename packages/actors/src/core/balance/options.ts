@@ -1,5 +1,5 @@
 // Defines and validates the `balance` option of `createSystem`.
-import { checkOptionKeys } from '../behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { InvalidCall, describeValue } from '../errors.ts'
 import { checkFlag, checkOption, checkPositive } from '../option-checks.ts'
 import { type BalancePolicy, balancePolicy } from './policy.ts'
@@ -48,7 +48,7 @@ export function balanceSettings(
     )
   }
   const options = option === 'on' ? {} : option
-  checkOptionKeys(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
+  checkOptions(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
   const {
     every = DEFAULT_ROUND_MS,
     moves = DEFAULT_MAX_MOVES,

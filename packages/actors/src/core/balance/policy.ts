@@ -7,7 +7,7 @@
 // - Load is shed only if that lowers the higher of the two loads by a minimum gain.
 // - Moves for traffic keep loads below the threshold for shedding, by a margin.
 // - A moved actor has a cooldown, which doubles with each further move.
-import { warnOfOptions } from '../../client/option-warnings.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import type { ActorId } from '../errors.ts'
 import { gatherFreely, gatherWherePossible, type PreferredThreads, findCandidates } from './gathering.ts'
 import { BalancePlan } from './plan.ts'
@@ -125,7 +125,7 @@ const MAX_DOUBLINGS = 12
 
 /** The policy that `balance: 'on'` uses. Call it in a policy of your own to change some of its decisions. */
 export function balancePolicy(options: BalancePolicyOptions = {}): BalancePolicy<BalanceMemory> {
-  warnOfOptions('balancePolicy', options, { moves: 'number', rest: 'number' })
+  checkOptions('balancePolicy', options, { moves: 'whole', rest: 'ms' })
   const { moves = DEFAULT_MAX_MOVES, rest = DEFAULT_COOLDOWN_MS } = options
   return (view, memory = EMPTY_MEMORY, now) => {
     const plan = new BalancePlan(view, moves, actor => now < (memory.rests.get(actor)?.until ?? -Infinity))

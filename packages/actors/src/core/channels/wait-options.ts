@@ -1,8 +1,5 @@
 // The options by which a caller gives up a wait: those of `send`, `receive` and an offloaded function's `with`.
-import { warnOfOptions } from '../../client/option-warnings.ts'
-import { checkOptionKeys } from '../behaviors/definition.ts'
-import { checkOption, checkPositive } from '../option-checks.ts'
-import { isRecord } from '../values/fields.ts'
+import { checkOptions } from '../../client/check-options.ts'
 
 /** When to give up a `send`, a `receive` or a `run`. */
 export interface WaitOptions {
@@ -12,19 +9,9 @@ export interface WaitOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** True if the argument sets a limit. A bound `send` or `receive` may be a callback, and get any argument in this place. */
-export function limitsWait(call: string, argument: unknown): boolean {
-  if (typeof argument !== 'object' || argument === null) return false
-  if ('deadline' in argument || 'signal' in argument) return true
-  if (isRecord(argument)) warnOfOptions<WaitOptions>(call, argument, { deadline: 'number', signal: 'object' })
-  return false
-}
+const WAIT_OPTIONS = { deadline: 'positive', signal: 'signal' } as const
 
 /** Throws InvalidCall for invalid options. */
 export function checkWaitOptions(call: string, options: WaitOptions): void {
-  checkOptionKeys(call, options, ['deadline', 'signal'])
-  const { deadline, signal } = options
-  checkPositive(call, 'deadline', deadline)
-  const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
-  checkOption(call, 'signal', signal, isSignal, 'an AbortSignal')
+  checkOptions(call, options, WAIT_OPTIONS)
 }

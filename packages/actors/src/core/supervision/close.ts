@@ -7,9 +7,9 @@
 // - Only the last stage cuts hooks off.
 // - Every unfinished hook is reported: by its actor, or by a count if its thread does not answer.
 // - A system without hooks goes straight to the last stage.
+import { checkOptions } from '../../client/check-options.ts'
 import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
-import { checkOptionKeys } from '../behaviors/definition.ts'
 import type { CloseRequest, Ranked } from './close-stages.ts'
 import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
 import type { SupervisionThread } from './thread.ts'
@@ -55,7 +55,7 @@ const MAX_SETTLED_HOPS = 8
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
-  checkOptionKeys('close', options, ['deadline'])
+  checkOptions('close', options, ['deadline'])
   checkTimeout('close', 'deadline', options.deadline)
 }
 

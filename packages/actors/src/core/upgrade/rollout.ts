@@ -6,7 +6,8 @@
 // - Only one upgrade runs at a time. Every actor stays alive, with either the old or the new code.
 // - Each logical thread records its code, so the replacement of a lost thread starts with that code.
 // - A failure stops the rollout where it is. The next upgrade continues from there.
-import { type BehaviorValue, checkOptionKeys, source } from '../behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
+import { type BehaviorValue, source } from '../behaviors/definition.ts'
 import { InvalidCall, describeValue, MailboxFull, SystemClosed, UpgradeFailed, messageOf } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
 import { evacuate, type Evacuated, type EvacuationLimits } from './evacuation.ts'
@@ -90,7 +91,7 @@ function urlOf(module: unknown): string {
   )
 }
 function checkedOptions(options: unknown): Required<UpgradeOptions> {
-  checkOptionKeys('upgrade', options as object, ['deadline', 'goroutines'] satisfies (keyof UpgradeOptions)[])
+  checkOptions('upgrade', options as object, ['deadline', 'goroutines'] satisfies (keyof UpgradeOptions)[])
   const { deadline = DEFAULT_DEADLINE_MS, goroutines = DEFAULT_GOROUTINE_GRACE_MS } = options as UpgradeOptions
   checkTimeout('upgrade', 'deadline', deadline)
   checkTimeout('upgrade', 'goroutines', goroutines)

@@ -7,7 +7,7 @@
 // - A Serializer is found through the prototype, so a received object cannot forge one.
 // - A codec name belongs to one class for the lifetime of the process.
 
-import { warnOfOptions } from '../../client/option-warnings.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { InvalidCall } from '../errors.ts'
 import { mayBeCopies, uniteCopies } from '../class-copies.ts'
 import type { WireSchema } from './wire-schema.ts'
@@ -69,7 +69,7 @@ const codecs = new Map<string, UserSerializer>()
  * InvalidCall if the name or the class has a codec already, unless its module is evaluated again.
  */
 export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
-  warnOfOptions('codec', how, { name: 'string', pack: 'function', unpack: 'function' })
+  checkOptions('codec', how, { name: 'string', pack: 'function', unpack: 'function' })
   const known = codecs.get(how.name)
   if (known !== undefined && !mayBeCopies(known.Class, Class)) {
     throw new InvalidCall(

@@ -4,7 +4,8 @@
 // - An answer is complete only if the index was so at the moment of the query, by this thread's code. A worker whose
 //   code differs, as beside a bundle, takes the answer of its main thread.
 // - Each call tries once, and rejects while the store is down.
-import { type BehaviorValue, checkOptionKeys, persistence } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
+import { type BehaviorValue, persistence } from '../../core/behaviors/definition.ts'
 import { InvalidCall } from '../../core/errors.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import type { FieldRange, IndexMatch, IndexQuery, IndexStatus } from '../../store/index-contract.ts'
@@ -86,7 +87,7 @@ export class GroupIndex {
   async count(
     options: Pick<FindOptions, 'where'> = {},
   ): Promise<{ count: number; incomplete: Incomplete | undefined }> {
-    checkOptionKeys('countKeys', options, ['where'])
+    checkOptions('countKeys', options, ['where'])
     const ranges = rangesOf(options.where, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
     const [count, incomplete] = await this.#answer<number>({ ranges })

@@ -1,8 +1,7 @@
 // Turns the options of `findKeys` into a query of the store, and a page's last key into the cursor of the next page.
 //
 // Invariant: options may come from a request, so whatever is not understood is refused, and never widens the result.
-import { warnOfOptions } from '../../client/option-warnings.ts'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { isRecord } from '../../core/values/fields.ts'
 import type { FieldRange, IndexMatch, IndexQuery } from '../../store/index-contract.ts'
@@ -35,14 +34,7 @@ type MayLack = (field: string) => boolean
 
 /** Throws InvalidCall. */
 export function indexQueryOf(group: string, options: FindOptions, mayLack?: MayLack): IndexQuery {
-  warnOfOptions('findKeys', { reverse: options?.reverse }, { reverse: 'boolean' })
-  checkOptionKeys('findKeys', options, [
-    'where',
-    'orderBy',
-    'reverse',
-    'limit',
-    'after',
-  ] satisfies (keyof FindOptions)[])
+  checkOptions('findKeys', options, { where: 'any', orderBy: 'any', reverse: 'boolean', limit: 'any', after: 'any' })
   const { where = {}, reverse = false, limit = DEFAULT_LIMIT, after } = options
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
     throw new InvalidCall(`limit is ${describeValue(limit)}; it must be a whole number from 1 to ${MAX_LIMIT}`)
@@ -80,7 +72,7 @@ function rangeOf(field: string, condition: unknown): FieldRange {
     const value = encodeValue(field, condition)
     return { field, from: value, to: nextName(value) }
   }
-  checkOptionKeys(`where.${field}`, condition, Object.keys(BOUNDS))
+  checkOptions(`where.${field}`, condition, Object.keys(BOUNDS))
   const bounds = Object.entries(condition).map(([operator, value]) => {
     if (operator === 'prefix' ? typeof value !== 'string' : value === null || value === undefined)
       throw new InvalidCall(`where.${field}.${operator} cannot be ${describeValue(value)}`)

@@ -140,7 +140,7 @@ test.each([
   [{}, 'pass one of'],
   [{ in: 1, every: 1 }, 'pass one of'],
   [{ every: 1, zone: 'UTC' }, 'pass one of'],
-  [{ after: 1 }, "there is no 'after'"],
+  [{ after: 1 }, "there is no option 'after'"],
   [{ in: Number.NaN }, 'in is NaN'],
   [{ at: new Date(Number.NaN) }, 'at is NaN'],
   [{ at: null }, 'at is null'],

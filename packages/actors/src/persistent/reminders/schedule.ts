@@ -5,7 +5,7 @@
 // - A recurring reminder's times follow from its previous due time, so a late call does not shift them.
 // - A rule is JSON text, and is a stored format.
 import { Cron } from 'croner'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { describeValue, InvalidCall, messageOf } from '../../core/errors.ts'
 import { NEVER, type StoredMessage } from '../../store/contract.ts'
 import { CronSchedule } from './cron.ts'
@@ -52,7 +52,7 @@ const zones = new Map<string, TimeZone>()
 
 /** Returns a reminder's first due time after `now`, and its rule if it recurs. Throws InvalidCall. */
 export function firstTime(when: When, now: number): { readonly due: number; readonly rule: string | undefined } {
-  checkOptionKeys('remind', when, [...KINDS, 'zone', 'id'])
+  checkOptions('remind', when, [...KINDS, 'zone', 'id'])
   if (KINDS.filter(kind => kind in when).length !== 1 || ('zone' in when && !('cron' in when)))
     throw new InvalidCall('remind: pass one of { at }, { in }, { every } and { cron, zone }')
   if ('at' in when) {

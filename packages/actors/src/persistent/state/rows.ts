@@ -5,8 +5,7 @@
 //   as numbers, and before strings. This is a stored format.
 // - A read sees all earlier turns, and what its own turn has written before the call.
 import type { Turn as AnyContext } from '../../api/identity.ts'
-import { warnOfOptions } from '../../client/option-warnings.ts'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { checkName } from '../../store/names.ts'
 import { keyDataOf } from '../key-data.ts'
@@ -65,11 +64,8 @@ export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string
       return text === null ? undefined : (keyData.decode(text) as T)
     },
     async list(range = {}) {
-      checkOptionKeys('rows.list', range, ['after', 'before', 'limit', 'reverse'] satisfies (keyof RowRange)[])
-      warnOfOptions('rows.list', { reverse: range.reverse }, { reverse: 'boolean' })
+      checkOptions('rows.list', range, { after: 'any', before: 'any', limit: 'whole', reverse: 'boolean' })
       const { limit = DEFAULT_LIMIT, reverse } = range
-      if (!(limit >= 0 && (Number.isInteger(limit) || limit === Infinity)))
-        throw new InvalidCall(`rows.list: limit is ${describeValue(limit)}; it must be a whole number, 0 or more`)
       const [after, before] = [range.after, range.before].map(id => (id === undefined ? undefined : nameOf(id)))
       const found = await keyData.readRows({ prefix, after, before, reverse, limit })
       return found.map(([name, text]) => ({

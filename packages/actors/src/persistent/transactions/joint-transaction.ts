@@ -2,12 +2,13 @@
 //
 // Invariant: a call that can never work is refused before any actor is held.
 import type { AnyRef, AskOptions } from '../../api/ref.ts'
-import { warnOfOptions } from '../../client/option-warnings.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { argumentList, type Identity } from '../../core/actors/caller.ts'
 import { refuseToWait } from '../../core/actors/gate.ts'
 import { heldActors } from '../../core/actors/held-actors.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { AskLimits, CallFollower, KeyedAsk, ReceiptAddress } from '../../core/actors/ref.ts'
+import { ASK_OPTIONS } from '../../core/actors/ref.ts'
 import { JOIN, calledAs } from '../../core/behaviors/built-in.ts'
 import { scopeOwner } from '../../core/context/thread.ts'
 import { InvalidCall, Refusal } from '../../core/errors.ts'
@@ -115,12 +116,7 @@ function checkedRefs(core: StoringThread, actors: unknown): RoutedRef[] {
 
 /** Combines the options with those of a step, and checks them as `ref.with` does. */
 function limitsOf(by: Sends, options: AskOptions, refs: readonly RoutedRef[]): AskLimits {
-  warnOfOptions('transaction', options, {
-    deadline: 'number',
-    signal: 'object',
-    caller: 'object',
-    idempotencyKey: 'string',
-  })
+  checkOptions<AskLimits>('transaction', options, ASK_OPTIONS)
   const step: AskLimits = 'idempotencyKey' in by ? (by as AskLimits) : {}
   const { idempotencyKey = step.idempotencyKey, signal = step.signal } = options
   const limits = { ...step, ...options, idempotencyKey, signal }

@@ -8,7 +8,7 @@
 // - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
 // - Supervised goroutines finish their jobs in a leave and after a signal. A plain close and an idle exit stop them at once.
 // - Whatever a stage has cut off is reported once, by the close.
-import { warnOfOptions } from '../../client/option-warnings.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { drainChannels } from '../../core/channels/moves/drain.ts'
 import {
   type Drained,
@@ -88,7 +88,7 @@ export class Shutdown {
   }
 
   async drain(options: CloseOptions = {}): Promise<Drained> {
-    warnOfOptions('drain', options, { deadline: 'number' })
+    checkOptions('drain', options, ['deadline'])
     const { deadline = LEAVE_TIMEOUT_MS } = options
     const { at } = this.#deadlineIn(timeToMove('drain', deadline))
     return await this.#asLeavingNode('drain', async () => {
@@ -100,7 +100,7 @@ export class Shutdown {
   }
 
   async leave(options: CloseOptions = {}): Promise<Drained> {
-    warnOfOptions('leave', options, { deadline: 'number' })
+    checkOptions('leave', options, ['deadline'])
     const { deadline } = options
     const isFirm = deadline !== undefined || this.cluster === undefined
     return await (this.#leaving ??= this.#leave(
@@ -233,9 +233,9 @@ export class Shutdown {
   }
 }
 
-/** Programs compute a deadline from the time that is left, or read it from the environment. They must still leave. */
+/** Programs compute a deadline from the time that is left. They must still leave if it has passed. */
 function timeToMove(call: string, deadline: number): number {
-  const ms = Math.max(0, deadline)
+  const ms = typeof deadline === 'number' ? Math.max(0, deadline) : deadline
   checkTimeout(call, 'deadline', ms)
   return ms
 }

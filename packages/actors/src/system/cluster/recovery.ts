@@ -10,7 +10,7 @@
 import { randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { InvalidCall } from '../../core/errors.ts'
 import { BLANK, NEVER_RECOVERED } from '../../core/links/lineage.ts'
 import { isNodeName, type NodeSettings } from '../../core/peers/node-settings.ts'
@@ -66,7 +66,7 @@ function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {
     throw new InvalidCall(
       `createSystem: node: recover must be { from, id }: the name of the node whose disk is left, and a text of 1 to ${MAX_ID_LENGTH} characters that names this recovery`,
     )
-  checkOptionKeys('createSystem: node: recover', recover, ['from', 'id'])
+  checkOptions('createSystem: node: recover', recover, ['from', 'id'])
 }
 
 async function beginRecovery(

@@ -3,8 +3,7 @@
 // Invariants:
 // - Omitted options get their defaults here.
 // - A TCP address without TLS is refused, unless `insecure` and `secret` are set and the address is a loopback address.
-import { warnOfOptions } from '../../client/option-warnings.ts'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { InvalidCall, describeValue } from '../../core/errors.ts'
 import {
   type CertificateSource,
@@ -139,9 +138,9 @@ export const invalidNode = (why: string): InvalidCall => new InvalidCall(`${NODE
  * InvalidCall.
  */
 export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): UnresolvedNodeSettings {
-  checkOptionKeys(NODE_CALL, options, NODE_OPTION_KEYS)
+  checkOptions(NODE_CALL, options, NODE_OPTION_KEYS)
   const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '', expect = 1 } = options
-  warnOfOptions(NODE_CALL, { insecure }, { insecure: 'boolean' })
+  checkOption(NODE_CALL, 'insecure', insecure, typeof insecure === 'boolean', 'true or false')
   for (const [what, value] of Object.entries({ name, cluster })) {
     if (typeof value === 'string' && isNodeName(value)) continue
     throw invalidNode(`${what} is ${describeValue(value)}; it must have 1 to 64 letters, digits, _, . and -`)

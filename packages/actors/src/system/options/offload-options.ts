@@ -1,5 +1,5 @@
 // The option `offload` of a system, which sizes the pool of `run`. Its names are those of Piscina.
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { checkOption, checkPositive } from '../../core/option-checks.ts'
 import type { OffloadSettings } from '../../runtime/offload/offloading.ts'
 import type { ResourceLimits } from '../../runtime/threads/workers.ts'
@@ -27,7 +27,7 @@ export interface OffloadOptions {
 
 /** Throws InvalidCall for invalid options. */
 export function checkOffloadOptions(call: string, options: OffloadOptions = {}): OffloadSettings {
-  checkOptionKeys(`${call}: offload`, options, ['maxThreads', 'minThreads', 'resourceLimits'])
+  checkOptions(`${call}: offload`, options, ['maxThreads', 'minThreads', 'resourceLimits'])
   const { minThreads = 0, maxThreads, resourceLimits } = options
   const checkCount = (name: string, count: number, min: number, max: number): void => {
     const isValid = Number.isInteger(count) && count >= min && count <= max
@@ -36,7 +36,7 @@ export function checkOffloadOptions(call: string, options: OffloadOptions = {}):
   if (maxThreads !== undefined) checkCount('maxThreads', maxThreads, 1, MAX_THREADS)
   checkCount('minThreads', minThreads, 0, maxThreads ?? MAX_THREADS)
   if (resourceLimits !== undefined) {
-    checkOptionKeys(`${call}: offload.resourceLimits`, resourceLimits, RESOURCE_LIMITS)
+    checkOptions(`${call}: offload.resourceLimits`, resourceLimits, RESOURCE_LIMITS)
     for (const name of RESOURCE_LIMITS) checkPositive(call, `offload.resourceLimits.${name}`, resourceLimits[name])
   }
   return { minThreads, maxThreads, resourceLimits }

@@ -10,7 +10,7 @@
 import { once } from 'node:events'
 import type { Server } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { isLostToDeadline } from '../../core/cluster/left-behind.ts'
 import { messageOf, SystemClosed } from '../../core/errors.ts'
 import { checkOption } from '../../core/option-checks.ts'
@@ -186,7 +186,7 @@ export async function closeIdleUntil(server: Server, closed: Promise<object | tr
 }
 
 function checkSignalOptions(options: SignalOptions): void {
-  checkOptionKeys('leaveOnSignal', options, ['deadline', 'delay', 'probes', 'servers', 'after'])
+  checkOptions('leaveOnSignal', options, ['deadline', 'delay', 'probes', 'servers', 'after'])
   const { deadline = DEFAULT_DEADLINE_MS, delay = 0, probes = 0, servers = [], after = () => {} } = options
   const check = (name: keyof SignalOptions, isValid: boolean, wanted: string): void =>
     checkOption('leaveOnSignal', name, options[name], isValid, wanted)

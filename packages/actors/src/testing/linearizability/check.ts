@@ -5,7 +5,7 @@
 // A failed operation did not happen. An operation of unknown outcome may have happened at any time after its call, or
 // never. Two operations that share an instant overlap. The verdict is either correct or `undecided`, because the search
 // can take exponential time in the number of overlapping operations.
-import { warnOfOptions } from '../../client/option-warnings.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { checkOperation } from './history.ts'
 import type { Operation, SequentialModel } from './model.ts'
 import { explain } from './report.ts'
@@ -69,7 +69,7 @@ export function judge<State>(
   model: SequentialModel<State>,
   options: JudgeOptions = {},
 ): Judgement {
-  warnOfOptions('judge', options, { steps: 'number' })
+  checkOptions('judge', options, { steps: 'whole' })
   const { steps = 5_000_000 } = options
   const parts = partsOf(history, model)
   let operations = 0

@@ -6,9 +6,9 @@
 // - The nodes that leave are guests that the disturber has added. The test's own nodes stay, as it holds their systems.
 // - A disturbance is an ordinary operation, with the default deadline. It does nothing that production could not do.
 import { node } from '../../api/scope.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import type { Address } from '../../core/actors/address.ts'
 import { FLUSH, PASSIVATE_IF_IDLE } from '../../core/behaviors/built-in.ts'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import type { RootSpawnOptions, SpawnOptions } from '../../core/context/spawn.ts'
 import { describeValue, InvalidCall, MoveFailed } from '../../core/errors.ts'
 import { workLimitOf } from '../../core/supervision/settling.ts'
@@ -41,7 +41,7 @@ const LEAVE_ONE_IN = 3
 export function checkDisturb(call: string, option: boolean | Disturbances = false): Required<Disturbances> | undefined {
   if (option === false) return undefined
   const kinds = option === true ? {} : option
-  checkOptionKeys(`${call}: disturb`, kinds, KINDS)
+  checkOptions(`${call}: disturb`, kinds, KINDS)
   for (const kind of KINDS) {
     if (typeof (kinds[kind] ?? true) !== 'boolean')
       throw new InvalidCall(`${call}: disturb.${kind} is ${describeValue(kinds[kind])}; it must be true or false`)

@@ -6,9 +6,9 @@
 // - Every failure is thrown with the seed that reproduces it.
 // - The system is closed when the callback has finished, and closing is simulated too.
 import { EventEmitter } from 'eventemitter3'
+import { checkOptions } from '../../client/check-options.ts'
 import { startBalancing } from '../../core/balance/rounds.ts'
 import { balanceSettings } from '../../core/balance/options.ts'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import type { HostingThread } from '../../hosting/thread.ts'
 import type { CloseOptions } from '../../core/supervision/close.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
@@ -414,7 +414,7 @@ const OPTIONS = [
 
 /** Validates a simulation's options and fills in their defaults. `call` names the calling function in errors. */
 export function checkSimulationOptions(call: string, options: SimulationOptions): Omit<SimProcessOptions, 'seed'> {
-  checkOptionKeys(call, options, OPTIONS)
+  checkOptions(call, options, OPTIONS)
   const { threads = 2 } = options
   if (!Number.isInteger(threads) || threads < 0 || threads > 63) {
     throw new InvalidCall(`${call}: threads is ${threads}; it must be a whole number from 0 to 63`)

@@ -4,7 +4,7 @@
 // - It runs no step and writes nothing. It judges a run by the same replay that a node does.
 // - The state and the journal of a run come from one snapshot, so a run that moves on meanwhile is not accused.
 // - It holds one journal at a time, and its report has a bounded size.
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { takeHarmless } from '../../core/actors/harmless-rejections.ts'
 import type { Platform } from '../../core/platform.ts'
@@ -80,7 +80,7 @@ export async function replayRuns<Input>(
   const kind: unknown = options?.store?.kind
   if (kind !== 'sqlite' && kind !== 'postgres')
     throw new InvalidCall('replayRuns needs the option store: sqlite(path) or postgres(url)')
-  checkOptionKeys('replayRuns', options, ['store', 'group', 'onStuck'] satisfies (keyof ReplayOptions)[])
+  checkOptions('replayRuns', options, ['store', 'group', 'onStuck'] satisfies (keyof ReplayOptions)[])
   const store = await ReadOnlyStore.open(options.store)
   const stopTaking = onStrayRejection(reason => takeHarmless({ asyncContext } as Platform, reason))
   try {

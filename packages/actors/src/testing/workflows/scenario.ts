@@ -1,7 +1,7 @@
 // What a user gives to `crashTest`: the run, what happens to it and when, and the world around it.
 //
 // Invariant: options are validated before any simulation starts, so a mistake is not reported as a fault of the workflow.
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { checkDuration, checkFunction, checkLabel } from '../../workflow/options.ts'
 import type { Simulation } from '../simulation/simulation.ts'
@@ -78,7 +78,7 @@ const OPTIONS = ['input', 'key', 'signals', 'cancelAt', ...FUNCTIONS, 'within', 
 
 /** Throws InvalidCall. */
 export function scenarioOf(options: AnyOptions): Scenario {
-  checkOptionKeys('crashTest', options, OPTIONS)
+  checkOptions('crashTest', options, OPTIONS)
   const { input, key = 'test', signals = [], cancelAt, within = DEFAULT_WITHIN_MS, seed = 1 } = options
   for (const name of FUNCTIONS) if (options[name] !== undefined) checkFunction(`crashTest: ${name}`, options[name])
   if (!Number.isSafeInteger(seed))
@@ -88,7 +88,7 @@ export function scenarioOf(options: AnyOptions): Scenario {
   const start = (actors: unknown): unknown[] => [typeof input === 'function' ? input(actors) : input]
   const calls: TimedCall[] = [{ at: 0, method: 'start', args: start }]
   for (const signal of signals) {
-    checkOptionKeys('crashTest: a signal', signal, ['at', 'name', 'value'])
+    checkOptions('crashTest: a signal', signal, ['at', 'name', 'value'])
     const args = [checkLabel('crashTest: the name of a signal', signal.name), signal.value]
     calls.push({
       at: checkDuration('crashTest: the time of a signal', signal.at ?? 0),

@@ -1,8 +1,8 @@
 // `queueOf`: pauses and resumes the queue of a limit, and changes its numbers while it runs.
 //
 // Invariant: a change is stored before its promise resolves, and holds for the whole cluster until it is taken back.
+import { checkOptions } from '../../client/check-options.ts'
 import { KeyedRefs } from '../../core/actors/keyed-ref.ts'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { ownCodec } from '../../core/values/sendable.ts'
 import type { Keyed } from '../../hosting/hosted.ts'
@@ -65,7 +65,7 @@ export function queueOf<W extends Startable<never, unknown>>(group: Keyed<W>, na
     resume: () => send({ kind: 'control', change: { isPaused: false, heldUntil: 0 } }),
     async setLimit(limit) {
       if (limit === undefined) return await send({ kind: 'control', change: { override: null } })
-      checkOptionKeys('setLimit', limit, ['concurrency', 'rate'])
+      checkOptions('setLimit', limit, ['concurrency', 'rate'])
       return await send({ kind: 'control', change: { override: settingsOf(checkLimit('setLimit: limit', limit)) } })
     },
   }

@@ -4,8 +4,8 @@
 // - Pages follow the order of the keys. So a run that fails again at once is not retried a second time.
 // - Runs that wait for a limit are put off until all pages are read, and then retried in the order of their queues.
 // - A run is changed only if it still has the status that was asked for.
+import { checkOptions } from '../../client/check-options.ts'
 import type { KeyedRefs, RoutedRef } from '../../core/actors/keyed-ref.ts'
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { Keyed } from '../../hosting/hosted.ts'
 import type { FieldsOf, Where } from '../../persistent/indexes/find-keys.ts'
@@ -68,7 +68,7 @@ export function deleteRuns<B>(
 
 async function changeRuns(group: unknown, change: BulkChange, options: { where?: object }): Promise<ChangedRuns> {
   const refs = checkPersistentGroup(`${change}Runs`, group)
-  checkOptionKeys(`${change}Runs`, options, ['where'])
+  checkOptions(`${change}Runs`, options, ['where'])
   const { store } = PersistentThread.of(refs.group.core as StoringThread)
   return await changeAllPages(page =>
     store.query(`${change}Runs`, () => changePage(refs, change, { ...options.where }, page)),

@@ -1,7 +1,7 @@
 // The SQL that creates a PostgreSQL store, or brings it up to date, from the numbered migrations.
 //
 // Invariant: it is safe to repeat, and to run beside nodes and beside a backup.
-import { warnOfOptions } from '../../../client/option-warnings.ts'
+import { checkOptions } from '../../../client/check-options.ts'
 import { checkSchema } from '../../description.ts'
 import { format1 } from './format-1.ts'
 import { format2 } from './format-2.ts'
@@ -78,7 +78,7 @@ end $troupe$;
  * `role`, it also grants that role the privileges that a node needs.
  */
 export function postgresSchema(options: { schema?: string | undefined; role?: string | undefined } = {}): string {
-  warnOfOptions('postgresSchema', options, { schema: 'string', role: 'string' })
+  checkOptions('postgresSchema', options, { schema: 'string', role: 'string' })
   const { schema = 'troupe', role } = options
   const sql = migrationSql(schema, POSTGRES_MIGRATIONS)
   if (role === undefined) return sql
