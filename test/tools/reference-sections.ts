@@ -81,7 +81,11 @@ const actors: Entry = {
         'EventStore',
       ],
     },
-    { title: 'ctx, in a handler', whole: ['Context', 'Log', 'Later', 'Ended'], rows: ['Self', 'Timer'] },
+    {
+      title: 'ctx, in a handler',
+      whole: ['Context', 'Log', 'Later', 'Ended'],
+      rows: ['StartedContext', 'Self', 'Timer'],
+    },
     {
       title: 'Refs',
       whole: ['Ref', 'AskOptions'],

@@ -20,9 +20,9 @@ export interface GoContext<M = never> extends Scope {
   /** The goroutine's inbox: receives the values sent to `task.mailbox`. It is closed when the goroutine has ended. */
   readonly mailbox: Receiver<M>
   /**
-   * An AbortSignal. It is aborted when the goroutine is to stop; waits on its channels and `sleep` are then rejected.
-   * For a supervised goroutine, or one of `started`, it is also aborted when a new one waits to take its place. Its waits
-   * then go on, so that it can finish its job and return.
+   * An AbortSignal. It is aborted when the goroutine is stopped, and every wait outside `shield` then rejects. For a
+   * supervised goroutine, it is also aborted at a move or a graceful shutdown. Its waits then go on, so that it can finish
+   * its job and return.
    */
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */

@@ -15,7 +15,7 @@ import {
   purposeOfPacking,
   type WorkTransfer,
 } from '../core/turns/work/kept-work.ts'
-import { openTurns } from '../core/turns/turn.ts'
+import { isInStartedHook, openTurns } from '../core/turns/turn.ts'
 import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/work/under-way.ts'
 import { waitNode } from '../core/turns/cancellation/waits.ts'
 import { runningCode, runWith } from '../core/actors/running-code.ts'
@@ -118,12 +118,12 @@ export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
     cancelledRuns: (core as HostingThread).offloads.watchCancelled(owner),
     enclose: (lock, work) => runWith(core.platform, { lock }, work),
     enclosing: runningCode(core.platform).lock,
-    isStarting: owner.turn?.method.name === 'started',
+    isStarting: isInStartedHook(owner),
   }
 }
 const isPipe = ({ kind }: Work): boolean => kind === 'piped promise'
 
-/** Cancelled code gets locks only in a shield. A stopped goroutine that is not explicit gets them anywhere, to clean up. */
+/** Cancelled code gets locks only in a shield. */
 function beginLockWait(owner: Cell): ReturnType<LockHolder['beginWait']> {
   const scope = (owner.core as HostingThread).channels.scopeOf(owner)
   const controller = new AbortController()

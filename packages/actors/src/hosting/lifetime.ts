@@ -59,7 +59,7 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
     cutContext(cell)
   }
   cell.extra!.supervisor?.hold()
-  const ended = startedGoroutines(cell).map(goroutine => core.calls.adoptGoroutine(goroutine, 'replace', []))
+  const ended = startedGoroutines(cell).map(goroutine => core.calls.awaitRunEnd(goroutine, 'replace'))
   Promise.all(ended)
     .then(() => core.stop(cell.address, true))
     .catch(() => {}) // the system is closed

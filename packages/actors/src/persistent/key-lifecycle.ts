@@ -9,7 +9,7 @@ import type { Started, Stopping } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping, reincarnate } from '../core/supervision/lifecycle.ts'
-import { offerEarlierGoroutines } from '../core/supervision/started-goroutines.ts'
+import { watchForDoubledGoroutines } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
 import type { WakeQueue } from '../hosting/overload/wake-queue.ts'
 import type { Claimed } from '../store/contract.ts'
@@ -197,7 +197,7 @@ export class KeyLifecycle {
       if (storedState.isMigrated) data.transact(() => {})
       return started()
     }
-    offerEarlierGoroutines(cell)
+    watchForDoubledGoroutines(cell)
     turns.hook(
       cell,
       'started',

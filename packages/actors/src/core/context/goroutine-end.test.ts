@@ -10,25 +10,24 @@ import {
 } from './goroutine-end.ts'
 
 const FLAGS = [false, true]
-const ROLES: GoroutineRole[] = ['unnamed', 'producer', 'named', 'job', 'service']
+const ROLES: GoroutineRole[] = ['unnamed', 'producer', 'job', 'service']
 const REQUESTS = ['none', 'own', 'all'] as const
 const HOWS = ['return', 'refusal', 'error'] as const
-const EXITS: Exit[] = HOWS.flatMap(how =>
-  FLAGS.flatMap(hasNoticedRequest => FLAGS.map(hasNoticedStop => ({ how, hasNoticedRequest, hasNoticedStop }))),
-)
+const EXITS: Exit[] = HOWS.flatMap(how => FLAGS.map(isCausedByRequest => ({ how, isCausedByRequest })))
 const EVENTS: EndEvent[] = [
-  ...(['begin', 'cut', 'ask task', 'dismiss'] as const).map(type => ({ type })),
-  ...EXITS.map((exit): EndEvent => ({ type: 'exit', exit })),
+  ...(['begin', 'cut', 'dismiss'] as const).map(type => ({ type })),
+  ...EXITS.flatMap((exit): EndEvent[] => [
+    { type: 'exit', exit },
+    { type: 'end', exit },
+  ]),
   ...FLAGS.flatMap((flag): EndEvent[] => [
     { type: 'request', reachesAll: flag },
     { type: 'stop', hasChildren: flag },
-    { type: 'tasks answer', haveMadeWay: flag },
-    ...EXITS.map((exit): EndEvent => ({ type: 'end', exit, hasRunningTask: flag })),
   ]),
 ]
 const STATES: EndState[] = ROLES.flatMap(role =>
   REQUESTS.flatMap(request =>
-    (['open', 'in doubt', 'unfinished', 'complete'] as const).flatMap(work =>
+    (['open', 'unfinished', 'complete'] as const).flatMap(work =>
       FLAGS.flatMap(hasBegun =>
         FLAGS.flatMap(isStopped =>
           FLAGS.map(isCut => Object.freeze({ role, request, work, hasBegun, isStopped, isCut })),
@@ -43,15 +42,13 @@ const after = (role: GoroutineRole, ...events: EndEvent[]): EndState =>
     (state, event) => stepEnd(state, event)[0],
     INITIAL_END_STATE,
   )
-const end = (how: Exit['how'], hasNoticed = false, hasRunningTask = false): EndEvent => ({
+const end = (how: Exit['how'], isCausedByRequest = false): EndEvent => ({
   type: 'end',
-  exit: { how, hasNoticedRequest: hasNoticed, hasNoticedStop: hasNoticed },
-  hasRunningTask,
+  exit: { how, isCausedByRequest },
 })
 const REQUEST: EndEvent = { type: 'request', reachesAll: false }
 const STOP: EndEvent = { type: 'stop', hasChildren: false }
 const CUT: EndEvent = { type: 'cut' }
-const ASK_TASK: EndEvent = { type: 'ask task' }
 
 describe('for each pair of a state and an event', () => {
   const steps = STATES.flatMap(from =>
@@ -86,44 +83,30 @@ describe('for each pair of a state and an event', () => {
 
 // Each letter is for a role, in the order of ROLES. `e`: it has ended by itself. `a`: another run must start again.
 test.for<[string, EndEvent[], string]>([
-  ['a return', [end('return')], 'eeeee'],
-  ['an error', [end('error')], 'eeeee'],
-  ['a return that has not noticed a request', [REQUEST, end('return')], 'eeeea'],
-  ['a return that has noticed a request', [REQUEST, end('return', true)], 'aaaea'],
-  ['an error that has not noticed a request', [REQUEST, end('error')], 'eeeaa'],
-  ['an error that has noticed a request', [REQUEST, end('error', true)], 'aaaaa'],
-  ['a refusal that has not noticed a request', [REQUEST, end('refusal')], 'eeeea'],
-  ['a refusal that has noticed a request', [REQUEST, end('refusal', true)], 'aaaea'],
-  ['a return after a stop', [STOP, end('return')], 'aaaea'],
-  ['an error after a stop', [STOP, end('error')], 'aaaaa'],
-  ['a return that has not noticed a cut', [CUT, STOP, end('return')], 'eeeee'],
-  ['a return that has noticed a cut', [CUT, STOP, end('return', true)], 'aaaea'],
-  ['a return after a cut of its children', [CUT, { type: 'stop', hasChildren: true }, end('return')], 'aaaea'],
-  ['a return after a dismissal', [{ type: 'dismiss' }, end('return')], 'aaaea'],
-  ['a return before an asked task ends', [ASK_TASK, end('return', false, true)], 'aaaea'],
-  [
-    'a return after a task has made way',
-    [ASK_TASK, end('return'), { type: 'tasks answer', haveMadeWay: true }],
-    'aaaea',
-  ],
-  [
-    'a return after a task has finished',
-    [ASK_TASK, end('return'), { type: 'tasks answer', haveMadeWay: false }],
-    'eeeee',
-  ],
-  ['an error after a task was asked', [ASK_TASK, end('error'), { type: 'tasks answer', haveMadeWay: false }], 'aaaaa'],
+  ['a return', [end('return')], 'eeee'],
+  ['an error', [end('error')], 'eeee'],
+  ['a request and a return', [REQUEST, end('return')], 'eeea'],
+  ['a request and an error of its own', [REQUEST, end('error')], 'eeaa'],
+  ['a request and the error of its aborted signal', [REQUEST, end('error', true)], 'aaaa'],
+  ['a request and a refusal of its own', [REQUEST, end('refusal')], 'eeea'],
+  ['a request and a refusal that its aborted signal has caused', [REQUEST, end('refusal', true)], 'aaea'],
+  ['a stop and a return', [STOP, end('return')], 'aaea'],
+  ['a stop and an error', [STOP, end('error')], 'aaaa'],
+  ['a cut and a return', [CUT, STOP, end('return')], 'aaea'],
+  ['a cut of its children and a return', [CUT, { type: 'stop', hasChildren: true }, end('return')], 'aaea'],
+  ['a dismissal and a return', [{ type: 'dismiss' }, end('return')], 'aaea'],
 ])('whether a goroutine of each role has ended by itself after %s', ([, events, expected]) =>
   expect(ROLES.map(role => (hasEndedByItself(after(role, ...events)) ? 'e' : 'a')).join('')).toBe(expected),
 )
 
 test.for([
-  [false, ['own', 'own', 'all', 'own', 'all']],
-  [true, ['all', 'all', 'all', 'own', 'all']],
+  [false, ['own', 'own', 'own', 'all']],
+  [true, ['all', 'all', 'own', 'all']],
 ] as const)('a request to end with reachesAll %s aborts these signals, by role: %j', ([reachesAll, expected]) =>
   expect(ROLES.map(role => after(role, { type: 'request', reachesAll }).request)).toEqual(expected),
 )
 test('a job that throws on request asks its descendants, and waits for them for a limited time', () => {
-  const exit: Exit = { how: 'error', hasNoticedRequest: true, hasNoticedStop: true }
+  const exit: Exit = { how: 'error', isCausedByRequest: true }
   const [, ...effects] = stepEnd(after('job', REQUEST), { type: 'exit', exit })
   expect(effects).toEqual(['ask descendants', 'limit request', 'await descendants'])
 })

@@ -18,7 +18,6 @@ import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed,
 import { describeArguments } from '../supervision/argument-text.ts'
 import { askGoroutineToEnd, cutGoroutine, reportCut } from '../supervision/cuts.ts'
 import { objectsIn } from '../values/objects-in.ts'
-import { supports } from '../peers/release.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { ownCodec } from '../values/sendable.ts'
@@ -74,7 +73,6 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   const call = (what as (...args: unknown[]) => unknown)(...args, sender)
   if (!(call instanceof GoroutineCall)) throw new InvalidCall(USAGE)
   const task = go(new GoroutineCall(call.goroutine, [...call.args, new Output(sender)]), { on })
-  if (!supports(core.nodes.releaseOf(Task.addressOf(task).home), 'drainedProducers')) stream.handOn()
   // A producer on another node may outlive this system. But if that node is the one that closes, it may never begin.
   Task.observe(task).catch(
     (error: unknown) => (error instanceof SystemClosed && core.phase.isStopping) || stream.fail(error),

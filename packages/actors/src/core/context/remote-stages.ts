@@ -2,7 +2,7 @@
 // method that asks, and one that answers (core/thread/calls/spawn-calls.ts). Goroutines never move, so each question
 // goes straight to a thread.
 //
-// Invariant: a thread that is lost, or runs Troupe 0.7.0, counts as one that knows of no such stage.
+// Invariant: a thread that is lost counts as one that knows of no such stage.
 import type { Address } from '../actors/address.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Chan } from '../channels/channel.ts'
@@ -15,7 +15,6 @@ import {
   takeReturned,
 } from '../channels/select/draining.ts'
 import { birthOf, keyOf, serialOf } from '../frames/channel-frame.ts'
-import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { askGoroutineToEnd } from '../supervision/cuts.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'
@@ -113,7 +112,7 @@ export class RemoteStages {
   }
   async #ask(thread: number, call: StageCall, about: Address, ...rest: unknown[]): Promise<unknown> {
     const core = this.#core
-    if (core.peers.hasLost(thread) || !supports(core.nodes.releaseOf(thread), 'drainedProducers')) return undefined
+    if (core.peers.hasLost(thread)) return undefined
     try {
       return await core.calls.ask(thread, call, [new ActorRef(about, undefined), ...rest])
     } catch {

@@ -6,7 +6,7 @@ import type { KeyedRefs } from '../actors/keyed-ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { FailoverThread } from '../failover/thread.ts'
-import type { AdoptionAnswer, AdoptionWish } from './goroutine-adoption.ts'
+import type { RunEnd, RunEndWish } from './goroutine-adoption.ts'
 import type { StageCall } from './remote-stages.ts'
 import type { SpawnCall, Spawning } from './spawn.ts'
 import type { TurnThread } from '../turns/thread.ts'
@@ -71,8 +71,8 @@ export interface ContextThread extends FailoverThread {
     ask(thread: number, call: StageCall, args: unknown[]): Promise<unknown>
     /** Asks a goroutine, and all below it, to end. Does nothing for an actor. */
     askToEnd(goroutine: Address): void
-    /** Resolves when an earlier goroutine of `started` has ended, or cannot be adopted. Never rejects. */
-    adoptGoroutine(goroutine: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer>
+    /** Resolves when a goroutine on any thread has ended, with what has become of its work. Never rejects. */
+    awaitRunEnd(goroutine: Address, wish: RunEndWish): Promise<RunEnd>
     /** Sends a request about the supervised goroutine `name` to its actor, wherever that is. */
     supervise(actor: Address, name: string, request: SupervisorRequest): Promise<unknown>
     /** Calls `markUnfinished` of goroutine-adoption.ts on the goroutine's thread. */

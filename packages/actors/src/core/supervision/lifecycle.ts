@@ -32,7 +32,7 @@ import {
 import { decideIdleStop } from './idle.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
-import { offerEarlierGoroutines } from './started-goroutines.ts'
+import { watchForDoubledGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/work/pipes.ts'
 import { type SupervisionDecision, supervise, WORKER_SUPERVISION } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
@@ -157,7 +157,7 @@ function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
   cell.extra?.supervisor?.onArrived()
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
-  offerEarlierGoroutines(cell)
+  watchForDoubledGoroutines(cell)
   // After a move, a hook expects its timers and children to be there. After a revival it begins them.
   const endStandingWork = why === 'revived' ? markStandingWork(cell) : undefined
   turns.hook(

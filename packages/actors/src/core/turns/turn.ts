@@ -139,6 +139,9 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   }
 }
 
+/** True while the actor's `started` hook runs. A handler may have that name too. */
+export const isInStartedHook = ({ turn }: Cell): boolean => turn?.after !== undefined && turn.method.name === 'started'
+
 export function openTurns({ extra, turn }: Cell): Turn[] {
   const turns = [...(extra?.concurrentTurns ?? [])]
   if (turn !== undefined) turns.push(turn)

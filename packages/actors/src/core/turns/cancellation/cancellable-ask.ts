@@ -70,7 +70,6 @@ export class CancellableAsk extends TimerNode implements Asker {
   readonly #method: string
   #context: TurnContext | undefined = undefined
   #scope: CancelScope | undefined = undefined
-  #work: AbortController | undefined = undefined
 
   constructor(caller: Asker, cell: Cell, method: string, thread: number, key: string) {
     super()
@@ -136,17 +135,12 @@ export class CancellableAsk extends TimerNode implements Asker {
   disownWork(): void {
     this.ownsWork = false
     if (this.#scope !== undefined) this.cell.core.cancellations.scopeOf(this.cell).closeChild(this)
-    this.#scope = this.#work = undefined
+    this.#scope = undefined
   }
 
   /** The scope of the turn's waits. Use it only while the turn `ownsWork`. */
   get scope(): CancelScope {
     return (this.#scope ??= this.cell.core.cancellations.scopeOf(this.cell).openChild(this))
-  }
-  /** The signal for waits that a package cannot list in the scope. Undefined if they may be background work. */
-  get workSignal(): AbortSignal | undefined {
-    if (!this.ownsWork) return undefined
-    return this.reason === undefined ? (this.#work ??= new AbortController()).signal : AbortSignal.abort(this.reason)
   }
 
   fire(): void {
@@ -167,7 +161,6 @@ export class CancellableAsk extends TimerNode implements Asker {
       this.scope.turnReason = reason
       this.scope.cancel(ofWaits)
     }
-    this.#work?.abort(reason)
     this.#context?.abort(reason)
   }
 }

@@ -10,7 +10,7 @@ import type { WorkCut } from '../../errors.ts'
 import type { Cell } from '../cell.ts'
 import type { KeptWork } from './kept-work.ts'
 import type { TurnThread } from '../thread.ts'
-import type { TurnContext } from '../turn.ts'
+import { isInStartedHook, type TurnContext } from '../turn.ts'
 import { isOwnWork } from '../cancellation/waits.ts'
 
 /** A kind of work, as reports name it. */
@@ -49,7 +49,7 @@ export class UnderWay {
 
 /** Records work until `endWork`, or until its actor stops or restarts on this thread. */
 export function beginWork(core: TurnThread, cell: Cell | undefined, kind: WorkKind, cut?: Work['cut']): Work {
-  const isBegunByStarted = cell?.turn?.method.name === 'started'
+  const isBegunByStarted = cell !== undefined && isInStartedHook(cell)
   const work: Work = { kind, core, cell, cut, turn: cell?.current?.serial, isBegunByStarted }
   core.work.add(work)
   if (cell === undefined) return work
