@@ -40,7 +40,7 @@ const ROOMS: readonly Room[] = [
   room('core', /^packages\/actors\/src\/core\/[\w-]+\.ts$/, NOTHING, true),
   ...folders('core/frames core/values core/peers core/behaviors core/actors core/turns core/messaging', NOTHING, true),
   ...folders(
-    'core/channels core/supervision core/moving core/failover core/context core/offload core/feeds',
+    'core/channels core/supervision core/moving core/failover core/goroutines core/context core/offload core/feeds',
     NOTHING,
     true,
   ),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { scopeOwner } from '../src/core/context/thread.ts'
+import { scopeOwner } from '../src/core/turns/scope-owner.ts'
 import { behavior, goroutine, type Receiver, type Ref, select, type Sender } from '../src/index.ts'
 import { simulate } from '../src/testing/index.ts'
 import type { Core } from '../src/core/thread/core.ts'

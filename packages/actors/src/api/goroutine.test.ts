@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { defined } from '../core/behaviors/definition.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { goroutineValue, refuseGoroutine, type GoroutineCall, parseGoArguments } from '../core/context/goroutine.ts'
+import { goroutineValue, refuseGoroutine, type GoroutineCall, parseGoArguments } from '../core/goroutines/goroutine.ts'
 import { goroutine } from './goroutine.ts'
 
 const { url } = import.meta

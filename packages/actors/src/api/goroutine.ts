@@ -1,5 +1,5 @@
 // The public API of goroutines: `goroutine()`, and the task that `go` returns. The implementation is in
-// core/context/goroutine-run.ts.
+// core/goroutines/runner.ts.
 //
 // A goroutine is an async function that any thread can run. Like a behavior, it is identified by its module and its
 // name. It has no deadline and no turn limit: it runs until it returns, throws, or is stopped. It exchanges values over
@@ -9,7 +9,7 @@ import type { Receiver, Sender } from './channel.ts'
 import { define } from '../core/behaviors/definition.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { type ActorId, InvalidCall, describeValue } from '../core/errors.ts'
-import { callable, goroutineValue } from '../core/context/goroutine.ts'
+import { callable, goroutineValue } from '../core/goroutines/goroutine.ts'
 import type { Scope } from './scope.ts'
 
 /**

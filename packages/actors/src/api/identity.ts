@@ -5,7 +5,7 @@
 // - The HTTP gateway or `ref.with({ caller })` sets the identity. A handler reads its own copy.
 // - A kind is identified by its name alone, so it means the same on all threads and nodes.
 import type { Identity } from '../core/actors/caller.ts'
-import { scopeOwner } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 import { threadOf } from '../core/feeds/thread.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'

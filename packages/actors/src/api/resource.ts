@@ -16,7 +16,8 @@ import {
 } from '../core/resources.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import type { Scope } from './scope.ts'
-import { type ContextThread, scopeOwner } from '../core/context/thread.ts'
+import type { ContextThread } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 
 export type { ResourceDefinition, ResourceScope }
 

@@ -7,7 +7,7 @@
 // - A wrapper keeps the schemas of the handlers that it wraps.
 import type { Handler } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
-import { scopeOwner } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 import { InvalidCall, describeValue, Refusal, TroupeError } from '../core/errors.ts'
 
 /** The Standard Schema interface, which validators such as zod, valibot and arktype implement. */

@@ -1,6 +1,6 @@
 // Resolves the caller of a hosting function to the core's internal objects.
 import type { Scope } from '../api/scope.ts'
-import { scopeOwner } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import type { HostingThread } from './thread.ts'
 

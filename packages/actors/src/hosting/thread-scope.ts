@@ -1,6 +1,7 @@
 // The caller of what Troupe looks up, spawns and asks for itself: code outside of actors, on any thread.
 import { SystemScope } from '../core/context/scope.ts'
-import { type ContextThread, scopeOwner } from '../core/context/thread.ts'
+import type { ContextThread } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 import type { Sends } from './host.ts'
 
 class ThreadScope extends SystemScope {

@@ -24,7 +24,7 @@ import {
   type Wrap,
 } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
-import { scopeOwner } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver, type Sends } from '../hosting/host.ts'

@@ -7,7 +7,7 @@
 // - No message is actually sent.
 import { typeOf } from '../client/tags.ts'
 import { Core } from '../core/thread/core.ts'
-import { scopeOwner } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 import { TroupeError, UnknownMethod } from '../core/errors.ts'
 import { defaultLimits } from '../core/platform.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'

@@ -8,7 +8,7 @@
 //   undone one by one, the last first.
 import type { Log } from '../api/behavior.ts'
 import { checkOptions } from '../client/check-options.ts'
-import { scopeOwner } from '../core/context/thread.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
 import { fromRefusal, toRefusal } from '../core/values/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import { mayGoUnhandled } from '../core/actors/harmless-rejections.ts'

@@ -2,7 +2,7 @@
 import { type AnyRef, createSystem, type Ref, thread } from '@troupe/actors'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Core } from '../../src/core/thread/core.ts'
-import { scopeOwner } from '../../src/core/context/thread.ts'
+import { scopeOwner } from '../../src/core/turns/scope-owner.ts'
 import { type SavedActor, savedActors } from '../../src/core/failover/checkpoint-reader.ts'
 import { account, busyPayer, ender, hourly, Money } from '../fixtures/checkpoints.ts'
 

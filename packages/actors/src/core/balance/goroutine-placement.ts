@@ -57,14 +57,14 @@ export class GoroutinePlacement {
   }
 
   #choose(protocol: number, channels: readonly Chan[]): number {
-    const { platform, spawning } = this.#core
+    const { platform, goroutines } = this.#core
     const computes = this.computes.get(protocol)
     const users = channels.map(chan => this.#users.get(chan))
     const partners = users.flatMap(user => user?.last ?? [])
     const partner = latest(partners)
     if (partner === undefined) {
       const gathers = computes === false && this.#merged.has(protocol)
-      const spread = (preferred?: number): number => spawning.goroutines.chooseThread(protocol, preferred)
+      const spread = (preferred?: number): number => goroutines.spread.chooseThread(protocol, preferred)
       return (this.#lastSpreadTo = gathers ? this.#spawns.place(true) : this.#spawns.place(false, spread))
     }
     if (new Set(partners).size > 1) for (const merged of partners) this.#merged.add(merged.protocol)
@@ -73,7 +73,7 @@ export class GoroutinePlacement {
     if (joins) return platform.chooseThread(partner.thread)
     // At equal load, the goroutines of one role take the threads in turn.
     const threads = threadsAfter(this.#core, twin?.thread ?? this.#lastSpreadTo)
-    return (this.#lastSpreadTo = spawning.goroutines.chooseThread(protocol, threads[0]))
+    return (this.#lastSpreadTo = goroutines.spread.chooseThread(protocol, threads[0]))
   }
 
   /** True if the new goroutine and `partner` have the same two or more channels, and neither can run ahead. */

@@ -1,5 +1,5 @@
 // Finds host threads of this process by their status, which each publishes in shared memory.
-import type { ThreadStatus } from '../context/thread.ts'
+import type { ThreadStatus } from '../goroutines/thread.ts'
 import type { BalanceThread } from './thread.ts'
 
 export function statusOf({ platform }: BalanceThread, thread: number): ThreadStatus {

@@ -1,6 +1,7 @@
 // The interface that channels require of their thread.
 import type { Cell } from '../turns/cell.ts'
 import type { Channels } from './channels.ts'
+import type { Cases } from './select/cases.ts'
 import type { Claims } from './select/claims.ts'
 import type { DeadLetters } from '../actors/dead-letters.ts'
 import type { AdoptCall, ForwardingRecord } from './moves/relocation.ts'
@@ -9,6 +10,18 @@ import type { MessagingThread } from '../messaging/thread.ts'
 import type { Chan } from './channel.ts'
 
 type HandoverCall = 'takeChannel' | 'findChannel' | 'channelSides' | 'openAsks'
+
+/** How a goroutine's wait with a signal ends after a request to end, if earlier stages feed it (core/goroutines/pipelines.ts). */
+export interface PipelineRules {
+  /** Runs a select that may have to drain earlier stages. Returns undefined for any other, which the caller runs. */
+  select(cases: Cases, signal: AbortSignal): Promise<object> | undefined
+  /** Notes the start of a `for await` loop with a signal. */
+  noteLoop(chan: Chan, reader: Cell | undefined, signal: AbortSignal): void
+  mayConnectStages(chan: Chan, reader: Cell | undefined): boolean
+  isEndRequest(signal: AbortSignal, reader: Cell | undefined): boolean
+  /** Notes that an aborted loop has given prefetched values back to the channel. */
+  noteReturned(chan: Chan, count: number): void
+}
 
 export interface ChannelThread extends MessagingThread {
   readonly core: ChannelThread
@@ -34,8 +47,11 @@ export interface ChannelThread extends MessagingThread {
   /** `has` is true while this thread disconnects from a thread of a leaving node. */
   readonly retirements: MessagingThread['retirements'] & { has(thread: number): boolean }
   readonly stalls: MessagingThread['stalls'] & { isBlocked(thread: number): boolean }
-  /** Notes a send or a close by which a moving actor may end its goroutines (core/context/goroutine-adoption.ts). */
-  readonly spawning: { dismissReaders(cell: Cell, chan: Chan): void }
+  readonly goroutines: {
+    readonly pipelines: PipelineRules
+    /** Notes a send or a close by which a moving actor may end its goroutines (core/goroutines/succession.ts). */
+    dismissReaders(cell: Cell, chan: Chan): void
+  }
   readonly calls: MessagingThread['calls'] & {
     ask(thread: number, operation: HandoverCall | 'usedChannels' | 'drainChannels', args: unknown): Promise<unknown>
     /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */

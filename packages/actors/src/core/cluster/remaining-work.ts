@@ -72,7 +72,7 @@ export class RemainingWork {
     // Data is never given up for a deadline that the program has not set.
     if (until === Infinity && isHandingOver) return true
     if (stage === 'leave' && now >= cutAt && now < (cutAt + until) / 2 && this.#clusterGoesOn) {
-      const { remoteStages } = this.#core.spawning
+      const { remoteStages } = this.#core.goroutines
       if (round.wait.filter(cell => remoteStages.awaitsService(cell, true)).length > 0) return true
     }
     if (stage === 'drain' && now < cutAt && round.wait.some(followsMovedActor)) return true

@@ -18,7 +18,7 @@ import { follow, receiveUpdate, type SubscriptionData, unsubscribeAll } from './
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import { Audience } from './audience.ts'
 import type { ResumePoint } from './history.ts'
-import { scopeOwner } from '../context/thread.ts'
+import { scopeOwner } from '../turns/scope-owner.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { addTraits } from '../behaviors/traits.ts'
 import { type FeedThread, threadOf, ROUTER_TOKEN } from './thread.ts'

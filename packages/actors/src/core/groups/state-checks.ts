@@ -9,7 +9,7 @@ import { type BehaviorValue, type Handler, persistence, plainOf, stateOf } from 
 import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Context } from '../context/context.ts'
-import { scopeOwner } from '../context/thread.ts'
+import { scopeOwner } from '../turns/scope-owner.ts'
 import type { Cell } from '../turns/cell.ts'
 import { fieldsOf, formatPath, missingFields } from '../values/fields.ts'
 import { StateCopies } from './state-copies.ts'

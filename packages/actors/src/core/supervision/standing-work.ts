@@ -82,7 +82,7 @@ export function standingWorkOf({ extra }: Cell): StandingWorkData | undefined {
 }
 export function restoreStandingWork(cell: Cell, [origins, awaitedTimers, supervised]: StandingWorkData): void {
   const { extra } = cell
-  if (supervised !== undefined) threadOf(cell).spawning.restoreSupervisor(cell, supervised)
+  if (supervised !== undefined) threadOf(cell).goroutines.restoreSupervisor(cell, supervised)
   extra!.origins = new Map(origins)
   for (const number of awaitedTimers) extra!.timers!.get(number)!.isAwaited = true
 }

@@ -36,10 +36,12 @@ export interface SupervisionThread extends ChannelThread {
     /** Frees a name. In a cluster, returns a promise that resolves once other nodes see the name as free. */
     release(name: string, address: Address): Promise<void> | undefined
   }
-  readonly spawning: ChannelThread['spawning'] & {
+  readonly goroutines: ChannelThread['goroutines'] & {
     readonly remoteStages: { awaitsService(goroutine: Cell, isDue: boolean): boolean }
     /** Gives an actor the supervised goroutines of its snapshot or checkpoint. */
     restoreSupervisor(cell: Cell, wire: unknown): void
+  }
+  readonly spawning: {
     /** Notifies a parent that its child could not start. */
     reportFailedStart(parent: Address, error: unknown): void
   }

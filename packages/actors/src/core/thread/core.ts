@@ -57,7 +57,11 @@ import { Sources } from '../behaviors/by-name.ts'
 import { OrderBarriers } from '../cluster/order-barriers.ts'
 import { Stalls } from '../cluster/stalls.ts'
 import { describeWaits, listWaiting } from './waiting.ts'
+import { GoContext } from '../context/go-context.ts'
 import { Spawning } from '../context/spawn.ts'
+import { Goroutines } from '../goroutines/goroutines.ts'
+import type { GoroutineRunner } from '../goroutines/runner.ts'
+import type { Channel } from '../channels/ends.ts'
 import type { ActorThread } from '../actors/thread.ts'
 import { FirstStates } from '../groups/first-states.ts'
 import { StateChecks } from '../groups/state-checks.ts'
@@ -112,6 +116,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly offloads = new Offloads(this)
   readonly feeds = new ThreadFeeds(this)
   readonly spawning = new Spawning(this)
+  readonly goroutines = new Goroutines(this)
   readonly replacements = new Replacements(this)
   readonly retirements = new Retirements(this)
   readonly failures = new Failures(this)
@@ -367,6 +372,9 @@ export class Core extends Messaging implements BalanceThread {
 
   contextOf(cell: Cell, turn: Turn | undefined): Context {
     return new Context(cell, turn)
+  }
+  goContextOf(context: Context, runner: GoroutineRunner, mailbox: Channel): GoContext {
+    return new GoContext(context, runner, mailbox)
   }
 
   // ── pools ─────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -6,14 +6,14 @@ import { Ask, type From } from '../actors/ask.ts'
 import { grantsLeases } from '../behaviors/traits.ts'
 import { Selection } from '../channels/select/select.ts'
 import { Wait } from '../channels/waiter.ts'
-import { isAnchor } from '../context/goroutine-group.ts'
+import { isAnchor } from '../goroutines/group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
 import type { WaitNode } from '../turns/cancellation/waits.ts'
 import type { ChannelThread } from '../channels/thread.ts'
 import { isGroupProxy, isSettled } from '../groups/groups.ts'
 import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
-import { TaskWait } from '../context/task-wait.ts'
+import { TaskWait } from '../goroutines/task-wait.ts'
 
 /** A goroutine, or an open turn of an actor. */
 export interface Waiting {

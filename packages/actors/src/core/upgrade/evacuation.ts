@@ -174,7 +174,7 @@ class Evacuation {
   #endGoroutine(cell: Cell, now: number, extraMs: number): void {
     const { workMs, graceMs } = this.#limits
     const { address, parent } = cell
-    const isDraining = this.#core.spawning.remoteStages.awaitsService(cell, now >= this.#cutAt)
+    const isDraining = this.#core.goroutines.remoteStages.awaitsService(cell, now >= this.#cutAt)
     if (isDraining && now < Math.min(this.#cutAt + workMs / 2, this.#limits.until - STOP_RESERVE_MS)) return
     const abortAt = this.#startedAt + (parent === undefined ? 0 : workMs)
     const stopAt = abortAt + (parent === undefined ? graceMs : Math.min(graceMs, workMs - STOP_RESERVE_MS))
@@ -244,11 +244,11 @@ async function release(core: UpgradeThread): Promise<boolean> {
 }
 
 function isQuiet(core: UpgradeThread): boolean {
-  const { directory, handoffs, asks, routes, platform, spawning } = core
+  const { directory, handoffs, asks, routes, platform, goroutines } = core
   if (!resourcesOf(core).isEmpty) return false
   if (directory.size > 0 || handoffs.pending > 0 || platform.stalled?.() === true) return false
   // The task that a moved actor has left here may wait for an endless goroutine.
-  if (spawning.unreportedEnds.size > 0 || [...asks].some(({ method }) => method !== 'supervise')) return false
+  if (goroutines.unreportedEnds.size > 0 || [...asks].some(({ method }) => method !== 'supervise')) return false
   for (const { held } of routes.all()) if (held.length > 0) return false
   return true
 }

@@ -9,7 +9,7 @@ import type { Channel } from '../../core/channels/ends.ts'
 import type { Context } from '../../core/context/context.ts'
 import { InvalidCall, describeValue } from '../../core/errors.ts'
 import { DeferredReply } from '../../core/actors/deferred-reply.ts'
-import type { Task } from '../../core/context/task.ts'
+import type { Task } from '../../core/goroutines/task.ts'
 import type { Call, Moment } from './recorded-actor.ts'
 import type { Recording } from './recording.ts'
 

@@ -190,7 +190,7 @@ export class Shutdown {
   async #close(deadline: Deadline, isGraceful = this.cause === 'signal'): Promise<void> {
     const core = this.#core
     const process = this.#process
-    core.spawning.goroutines.spare.placeAll()
+    core.goroutines.spread.spare.placeAll()
     for (const closed of this.#onClose) closed()
     const delivered = process.beginClose?.()
     if (delivered !== undefined) await withTimeout(core, stageTimes(deadline, core.platform.now()).totalMs, delivered)

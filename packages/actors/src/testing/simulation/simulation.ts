@@ -13,7 +13,7 @@ import type { HostingThread } from '../../hosting/thread.ts'
 import type { CloseOptions } from '../../core/supervision/close.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { SystemScope } from '../../core/context/scope.ts'
-import { scopeOwner } from '../../core/context/thread.ts'
+import { scopeOwner } from '../../core/turns/scope-owner.ts'
 import { Rollout, type Upgraded, type UpgradeOptions } from '../../core/upgrade/rollout.ts'
 import type { Events } from '../../api/events.ts'
 import {

@@ -7,7 +7,7 @@ import {
   hasEndedByItself,
   INITIAL_END_STATE,
   stepEnd,
-} from './goroutine-end.ts'
+} from './end-state.ts'
 
 const FLAGS = [false, true]
 const ROLES: GoroutineRole[] = ['unnamed', 'producer', 'job', 'service']

@@ -16,23 +16,23 @@ import { isAlive } from '../supervision/lifecycle.ts'
 import { statusChange } from '../turns/status.ts'
 import type { Cell } from '../turns/cell.ts'
 import { ownCodec } from '../values/sendable.ts'
-import type { GoroutineRunner } from './goroutine-run.ts'
+import type { GoroutineRunner } from './runner.ts'
 import { closeMailbox, newMailbox, reasonOf, Task } from './task.ts'
 import { watchForCycle } from './task-cycle.ts'
-import { type ContextThread, threadOf } from './thread.ts'
+import { type GoroutineThread, threadOf } from './thread.ts'
 import { SupervisedTask } from './supervised-task.ts'
 
 /** `mailbox` is missing if the goroutine has ended, or if the task stands for an earlier goroutine, whose it is not. */
 type PackedTask = [goroutine: ActorRef, end: Receiver | Outcome, mailbox?: Sender | undefined]
 
 class TaskCopy {
-  readonly #core: ContextThread
+  readonly #core: GoroutineThread
   readonly #by: Cell | undefined
   readonly #packed: PackedTask
   #done: Promise<unknown> | undefined = undefined
 
   constructor(packed: PackedTask) {
-    this.#core = packed[0].address.protocol.core as ContextThread
+    this.#core = packed[0].address.protocol.core as GoroutineThread
     this.#by = packed[0].owner as Cell | undefined
     this.#packed = packed
   }
@@ -105,7 +105,7 @@ function packTask(task: Task): PackedTask {
 
 /** Reports the loss of the goroutine's thread, in case the thread of its task is gone too. */
 async function reportLoss(chan: Chan, address: Address): Promise<void> {
-  const core = chan.core as ContextThread
+  const core = chan.core as GoroutineThread
   await core.calls.awaitRunEnd(address, 'await')
   if (!core.peers.hasLost(address.home)) return
   const about = { actor: address.id, method: 'body', ran: 'unknown' as const }
@@ -119,10 +119,10 @@ function reportEnd(chan: Chan, ended: Promise<unknown>): void {
   )
 }
 function report(chan: Chan, outcome: Outcome): void {
-  const core = chan.core as ContextThread
+  const core = chan.core as GoroutineThread
   if (core.channels.closed === undefined) chan.ensureStream().report({ outcome: portable(core, outcome) })
 }
-function portable({ failures }: ContextThread, outcome: Outcome): Outcome {
+function portable({ failures }: GoroutineThread, outcome: Outcome): Outcome {
   return 'error' in outcome ? { error: failures.portable(outcome.error) } : outcome
 }
 

@@ -8,8 +8,8 @@
 // - Watching threads that turn out to be idle takes at most a hundredth of the time, beyond a small allowance.
 import type { Address } from '../actors/address.ts'
 import type { SpareThreadControl } from '../platform.ts'
-import type { GoroutineSpread } from './goroutine-spread.ts'
-import type { ContextThread } from './thread.ts'
+import type { GoroutineSpread } from './spread.ts'
+import type { GoroutineThread } from './thread.ts'
 
 const SAMPLE_INTERVAL_MS = 1
 /** The spare thread starts when all other threads were busy in this many of the last 32 samples. */
@@ -69,7 +69,7 @@ export class DeferredStart implements Started {
 }
 
 export class SpareThread {
-  readonly #core: ContextThread
+  readonly #core: GoroutineThread
   readonly #spread: GoroutineSpread
   #deferred: DeferredStart[] = []
   #isWatching = false
@@ -84,7 +84,7 @@ export class SpareThread {
   /** The time until which the idle samples so far would forbid deferrals, without the allowance. */
   #pausedUntil = 0
 
-  constructor(core: ContextThread, spread: GoroutineSpread) {
+  constructor(core: GoroutineThread, spread: GoroutineSpread) {
     this.#core = core
     this.#spread = spread
   }

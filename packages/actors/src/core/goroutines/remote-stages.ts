@@ -6,14 +6,7 @@
 import type { Address } from '../actors/address.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Chan } from '../channels/channel.ts'
-import {
-  type InputState,
-  inputStates,
-  isAtWork,
-  noteReturned,
-  runOf,
-  takeReturned,
-} from '../channels/select/draining.ts'
+import { type InputState, inputStates, isAtWork, noteReturned, runOf, takeReturned } from './draining.ts'
 import { birthOf, keyOf, serialOf } from '../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { askGoroutineToEnd } from '../supervision/cuts.ts'
@@ -21,20 +14,20 @@ import { childrenOf } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import type { Started } from './spare-thread.ts'
-import type { ContextThread } from './thread.ts'
+import type { GoroutineThread } from './thread.ts'
 
 export type StageCall = 'stageInputs' | 'stageAtWork' | 'stageStalled' | 'endService'
 /** A channel's key, in a form that other nodes understand. Sending an end would make the thread one of its users. */
 export type ChannelName = [birth: ThreadNumber, serial: number]
 
 export class RemoteStages {
-  readonly #core: ContextThread
+  readonly #core: GoroutineThread
   /** By id: the goroutines that those of this thread have started elsewhere, each with the address that its channels know. */
   readonly #started = new Map<string, { readonly address: Address; readonly starter: Cell }>()
   /** By the parent of a goroutine of this thread: false once it is known to belong to no service. */
   readonly #askedParents = new WeakMap<Address, boolean>()
 
-  constructor(core: ContextThread) {
+  constructor(core: GoroutineThread) {
     this.#core = core
   }
   add({ address, outcome }: Started, starter: Cell): void {

@@ -22,12 +22,12 @@ import { isWanted } from '../supervision/recalled-services.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
-import { type RunEnd, endOf } from './goroutine-adoption.ts'
-import type { GoroutineRunner } from './goroutine-run.ts'
+import { type RunEnd, endOf } from './succession.ts'
+import type { GoroutineRunner } from './runner.ts'
 import type { GoroutineValue } from './goroutine.ts'
 import { closeMailbox, newMailbox, reasonOf, reportUnobserved } from './task.ts'
 import { failAsksDuringRestart } from './task-cycle.ts'
-import { type ContextThread, threadOf } from './thread.ts'
+import { type GoroutineThread, threadOf } from './thread.ts'
 
 /** How many outcomes an actor keeps, besides those of the names that its `started` hook uses. */
 const MAX_OUTCOMES = 100
@@ -62,7 +62,7 @@ export const withKind = ([name, args, restart, file, kind]: GoroutineSpec): Goro
 export const fileOf = (code: BehaviorValue): string => withoutQuery(code[source].url).split('/').slice(-2).join('/')
 
 /** Returns a key that no other start has. The caller makes it, as its task must not wait for the actor's thread. */
-export const queuedKey = ({ platform }: ContextThread, name: string): string =>
+export const queuedKey = ({ platform }: GoroutineThread, name: string): string =>
   name + QUEUE_MARK + platform.random().toString(36).slice(2) + platform.random().toString(36).slice(2)
 export const nameIn = (key: string): string => key.split(QUEUE_MARK, 1)[0]!
 
@@ -130,7 +130,7 @@ export class SupervisedEntry {
 export class GoroutineSupervisor {
   readonly entries = new Map<string, SupervisedEntry>()
   readonly #cell: Cell
-  readonly #core: ContextThread
+  readonly #core: GoroutineThread
   /** By name: the entries without an outcome, oldest first. Only the first may run. */
   readonly #queues = new Map<string, Set<SupervisedEntry>>()
   /** While `started` runs again: the latest entry of each name that the actor has brought along. */
@@ -328,10 +328,10 @@ export class GoroutineSupervisor {
     }
   }
   async #reportEnd(name: string, runner: GoroutineRunner): Promise<void> {
-    const { spawning, calls } = this.#core
+    const { goroutines, calls } = this.#core
     const { id } = runner.cell.address
     const ended = endOf(runner)
-    spawning.unreportedEnds.set(id, ended)
+    goroutines.unreportedEnds.set(id, ended)
     const answer = await ended
     // This list needs the end even during a move, which may yet be undone.
     this.onRunEnded(name, id, answer)
@@ -339,7 +339,7 @@ export class GoroutineSupervisor {
       await Promise.allSettled([calls.supervise(this.#cell.address, name, ['ended', id, answer])])
     else if (!runner.hasBegun && this.#cell.extra!.supervisor !== this)
       reportIfQueued(this.#cell.address, name, runner.cell.address.protocol.name)
-    spawning.unreportedEnds.delete(id)
+    goroutines.unreportedEnds.delete(id)
   }
   onRunEnded(name: string, runId: string, answer: RunEnd): void {
     const entry = this.entries.get(name)
@@ -410,7 +410,7 @@ function differ({ core }: Cell, ...specs: [GoroutineSpec, GoroutineSpec]): boole
 
 /** Makes a dead letter of a queued start that will never run, as its actor has stopped or restarted. */
 export function reportIfQueued(actor: Address, key: string, goroutine: string): void {
-  if (key !== nameIn(key)) (actor.protocol.core as ContextThread).deadLetters.add(actor, goroutine, 'stopped')
+  if (key !== nameIn(key)) (actor.protocol.core as GoroutineThread).deadLetters.add(actor, goroutine, 'stopped')
 }
 
 /** True if the actor's list may have been sent to another thread. */
@@ -421,7 +421,7 @@ export function stoppedOutcome({ id }: Address, name: string, how = 'was stopped
   return { error: new ActorStopped(`the goroutine '${nameIn(name)}' of ${id} ${how}`, about) }
 }
 
-async function findGoroutine(core: ContextThread, [name, , , file]: GoroutineSpec): Promise<GoroutineValue> {
+async function findGoroutine(core: GoroutineThread, [name, , , file]: GoroutineSpec): Promise<GoroutineValue> {
   const loaded = allDefined().filter(one => one.name === name && fileOf(one) === file)
   const found = loaded.length === 1 ? loaded[0]! : await core.platform.load(await findSourceToHost(core, { name }))
   if (body in found) return found as GoroutineValue

@@ -5,7 +5,7 @@
 //
 // Invariant: idle actors are no load, and other goroutines that wait only break ties.
 import { SpareThread } from './spare-thread.ts'
-import type { ContextThread } from './thread.ts'
+import type { GoroutineThread } from './thread.ts'
 
 /** For this long, a new goroutine counts as at work, although its thread may not show that yet. */
 const STARTING_MS = 100
@@ -36,10 +36,10 @@ class Placed {
 
 export class GoroutineSpread {
   readonly spare: SpareThread
-  readonly #core: ContextThread
+  readonly #core: GoroutineThread
   readonly #placed: (Placed | undefined)[] = []
 
-  constructor(core: ContextThread) {
+  constructor(core: GoroutineThread) {
     this.#core = core
     this.spare = new SpareThread(core, this)
   }

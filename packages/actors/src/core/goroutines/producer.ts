@@ -12,7 +12,7 @@
 import { body, checkOptionKeys } from '../behaviors/definition.ts'
 import type { Chan, ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
-import { isAbortedByRequest, runOf, STAGE_LIMIT_MS } from '../channels/select/draining.ts'
+import { isAbortedByRequest, runOf, STAGE_LIMIT_MS } from './draining.ts'
 import { cancelProducer, producerEnded, type Stream } from '../channels/stream.ts'
 import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
@@ -21,14 +21,14 @@ import { objectsIn } from '../values/objects-in.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { ownCodec } from '../values/sendable.ts'
-import type { GoroutineRunner } from './goroutine-run.ts'
-import { GoroutineCall, goroutineOf } from './goroutine.ts'
-import type { SpawnOptions } from './spawn.ts'
+import type { GoroutineRunner } from './runner.ts'
+import { type GoOptions, GoroutineCall, goroutineOf } from './goroutine.ts'
 import { reasonOf, Task } from './task.ts'
-import { type ScopeOwner, threadOf } from './thread.ts'
+import type { ScopeOwner } from '../turns/scope-owner.ts'
+import { threadOf } from './thread.ts'
 
-type ProduceOptions = ChannelOptions & Pick<SpawnOptions, 'on'>
-type Go = (call: GoroutineCall, options: SpawnOptions) => Task
+type ProduceOptions = ChannelOptions & GoOptions
+type Go = (call: GoroutineCall, options: GoOptions) => Task
 
 const USAGE =
   'produce: pass a goroutine whose last parameter is a Sender, as in produce(write, prompt), or a function that calls one, as in produce(out => write(prompt, out))'

@@ -1,5 +1,5 @@
 // `go` with a `localName`, and the task that it returns. Such a task and its copies stand for an actor and a name, so
-// they stay valid through all runs. They send their requests to that actor's supervisor (goroutine-supervisor.ts).
+// they stay valid through all runs. They send their requests to that actor's supervisor (supervisor.ts).
 //
 // Invariant: a request follows a moving actor, and waits for the `go` of its own task.
 import type { Address } from '../actors/address.ts'
@@ -15,7 +15,7 @@ import { ownerOf } from '../supervision/cuts.ts'
 import { isAlive } from '../supervision/lifecycle.ts'
 import type { Cell } from '../turns/cell.ts'
 import { isInStartedHook } from '../turns/turn.ts'
-import type { RunEnd } from './goroutine-adoption.ts'
+import type { RunEnd } from './succession.ts'
 import {
   fileOf,
   type GoroutineKind,
@@ -28,11 +28,12 @@ import {
   stoppedOutcome,
   type SupervisedEntry,
   withKind,
-} from './goroutine-supervisor.ts'
+} from './supervisor.ts'
 import { GoroutineCall } from './goroutine.ts'
 import { closeMailbox, keptArguments, newMailbox } from './task.ts'
 import { watchForCycle } from './task-cycle.ts'
-import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
+import { type GoroutineThread, threadOf } from './thread.ts'
+import type { ScopeOwner } from '../turns/scope-owner.ts'
 
 export type SupervisorRequest = ['go', GoroutineSpec] | ['ended', run: string, RunEnd] | ['await' | 'stop' | 'mailbox']
 
@@ -134,7 +135,7 @@ interface Known {
 }
 
 export class SupervisedTask {
-  readonly #core: ContextThread
+  readonly #core: GoroutineThread
   readonly #by: Cell | undefined
   readonly #actor: ActorRef
   readonly #name: string
@@ -142,7 +143,7 @@ export class SupervisedTask {
   #done: Promise<unknown> | undefined = undefined
 
   constructor(actor: ActorRef, name: string, known: Known) {
-    this.#core = actor.address.protocol.core as ContextThread
+    this.#core = actor.address.protocol.core as GoroutineThread
     const by = (this.#by = actor.owner as Cell | undefined)
     this.#actor = actor
     this.#name = name

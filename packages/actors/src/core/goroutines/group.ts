@@ -18,12 +18,12 @@ import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { WaitNode } from '../turns/cancellation/waits.ts'
-import type { GoContext } from './go-context.ts'
 import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
 import { isOfCancelledProducer } from './producer.ts'
 import { go, newMailbox, Task } from './task.ts'
 import { watchForCycle } from './task-cycle.ts'
-import { type ScopeOwner, scopeOwner, threadOf } from './thread.ts'
+import { type ScopeOwner, scopeOwner } from '../turns/scope-owner.ts'
+import { threadOf } from './thread.ts'
 import type { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { paced } from '../turns/cancellation/paced-rejections.ts'
 
@@ -36,7 +36,7 @@ export interface GroupOptions {
 /** The anchor never leaves its thread, so no other thread has to find its definition. */
 const ANCHOR = goroutineValue('troupe:goAll', 'goAll', ctx => {
   // Not `ctx.signal`: a request to end must leave the members time for their jobs.
-  const signal = (ctx as GoContext)[scopeOwner]().context!.lifeSignal
+  const signal = (ctx as { [scopeOwner](): Cell })[scopeOwner]().context!.lifeSignal
   return new Promise<void>(stopped => signal.addEventListener('abort', () => stopped()))
 })
 
@@ -190,7 +190,7 @@ class GoroutineGroup implements WaitNode {
     this.#failure = { error }
     this.#startNoMore()
     // A member whose start is deferred must be a child before the anchor stops.
-    threadOf(this.#by).spawning.goroutines.spare.placeAll()
+    threadOf(this.#by).goroutines.spread.spare.placeAll()
     requestStop(this.#anchor, false)
   }
   #startNoMore(): void {

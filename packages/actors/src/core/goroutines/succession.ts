@@ -1,4 +1,4 @@
-// The runs of a supervised goroutine (goroutine-supervisor.ts) follow each other by these calls.
+// The runs of a supervised goroutine (supervisor.ts) follow each other by these calls.
 //
 // Invariants:
 // - Two runs never overlap. If the earlier one ends by itself, that is the outcome. Otherwise the next one starts.
@@ -13,8 +13,8 @@ import { requestStop } from '../supervision/lifecycle.ts'
 import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
 import { startedGoroutines } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
-import type { GoroutineRunner } from './goroutine-run.ts'
-import { type ContextThread, threadOf } from './thread.ts'
+import type { GoroutineRunner } from './runner.ts'
+import { type GoroutineThread, threadOf } from './thread.ts'
 
 /**
  * What the caller wants of a goroutine, in the words of the wire. `await`: only its outcome. `adopt`: that it ends, as its
@@ -50,14 +50,14 @@ function channelIdOf(chan: Chan): string {
 
 /** Answers when the goroutine has ended. `from`: the actor's thread. */
 export function answerRunEnd(
-  core: ContextThread,
+  core: GoroutineThread,
   address: Address,
   wish: RunEndWish,
   from: number,
 ): RunEnd | Promise<RunEnd> {
   const cell = core.directory.at(core.routes.of(address))
   const runner = cell?.extra?.run as GoroutineRunner | undefined
-  if (cell === undefined || runner === undefined) return core.spawning.unreportedEnds.get(address.id) ?? 'ended'
+  if (cell === undefined || runner === undefined) return core.goroutines.unreportedEnds.get(address.id) ?? 'ended'
   const { promise, resolve } = Promise.withResolvers<RunEnd>()
   void endOf(runner).then(resolve)
   if (wish === 'await') return promise

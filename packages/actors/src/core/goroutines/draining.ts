@@ -3,18 +3,21 @@
 //
 // Invariants:
 // - It takes nothing from a channel that outlasts the run: one from its arguments, or one that other code can send on.
-// - A producer is asked to end, and limits itself (core/context/producer.ts). Here, only a shield is awaited without limit,
+// - A producer is asked to end, and limits itself (producer.ts). Here, only a shield is awaited without limit,
 //   and a member of `goAll` that has input left.
 // - Stages that feed themselves never run dry, so they give up.
 // - The thread that has made a channel decides whether it is still fed. A stage on another thread asks the thread that
-//   has started it (core/context/remote-stages.ts).
-import { backoffMs } from '../../../client/backoff.ts'
-import type { Address } from '../../actors/address.ts'
-import { isCausedBy, WorkCut } from '../../errors.ts'
-import type { Cell } from '../../turns/cell.ts'
-import type { Chan } from '../channel.ts'
-import { CAN_RECEIVE } from '../remote/readiness.ts'
-import { type Cases, ChannelCase, TimeCase } from './cases.ts'
+//   has started it (remote-stages.ts).
+import { backoffMs } from '../../client/backoff.ts'
+import type { Address } from '../actors/address.ts'
+import { isCausedBy, WorkCut } from '../errors.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { Chan } from '../channels/channel.ts'
+import { CAN_RECEIVE } from '../channels/remote/readiness.ts'
+import { type Cases, ChannelCase, TimeCase } from '../channels/select/cases.ts'
+import type { RemoteStages } from './remote-stages.ts'
+import type { GoroutineRunner } from './runner.ts'
+import { threadOf } from './thread.ts'
 
 /** How long a stage that has been asked to end may go on outside shields, while the next stage waits for it. */
 export const STAGE_LIMIT_MS = 2_000
@@ -27,13 +30,6 @@ export interface SignalledReceive {
   readonly chan: Chan
   readonly signal: AbortSignal
 }
-/** The questions to other threads (core/context/remote-stages.ts). They never reject. */
-export interface RemoteStages {
-  inputStates(stage: Address, inputs: readonly Chan[]): Promise<InputState[]>
-  isAtWork(stage: Address): Promise<boolean>
-}
-const remoteStagesOf = ({ core }: Cell): RemoteStages =>
-  (core as unknown as { spawning: { remoteStages: RemoteStages } }).spawning.remoteStages
 
 interface Draining {
   readonly since: number
@@ -93,10 +89,10 @@ export function runOf(cell: Cell): Cell {
 const receivesFromStage = (one: Cases[string]): one is ChannelCase =>
   one instanceof ChannelCase && !one.sends && mayConnectStages(one.chan, one.owner)
 
-/** Notes that a producer receives with a signal, and so may end by itself (core/context/producer.ts). */
+/** Notes that a producer receives with a signal, and so may end by itself (producer.ts). */
 export function noteSignalledReceive(chan: Chan, owner: Cell | undefined, signal: AbortSignal): void {
-  const producer = owner?.extra?.run?.producer
-  if (producer !== undefined) producer.signalledReceive = { chan, signal } satisfies SignalledReceive
+  const producer = (owner?.extra?.run as GoroutineRunner | undefined)?.producer
+  if (producer !== undefined) producer.signalledReceive = { chan, signal }
 }
 /** Does the same for a select. Returns a case that may have to be drained, if it has one. */
 export function noteSignalledSelect(cases: Cases, signal: AbortSignal): ChannelCase | undefined {
@@ -170,7 +166,7 @@ export async function inputStates(reader: Address, local: Cell, inputs: readonly
   const draining = { ...earlier, receivedAt: now, inputs: known }
   drainings.set(reader, draining)
   for (const chan of known) if (!draining.isFedBack.has(chan)) draining.isFedBack.set(chan, false)
-  const [remoteStages, { remoteStart }] = [remoteStagesOf(local), local.extra!.run!]
+  const [remoteStages, { remoteStart }] = [threadOf(local).goroutines.remoteStages, local.extra!.run!]
   const states = Promise.all(known.map(chan => stateOf(chan, reader, draining, remoteStages)))
   const answers = remoteStart && others.length > 0 ? await remoteStages.inputStates(remoteStart, others) : []
   const own = await states

@@ -1,4 +1,4 @@
-// Runs a goroutine: an actor whose body is a single turn that lasts its whole lifetime. goroutine-end.ts decides
+// Runs a goroutine: an actor whose body is a single turn that lasts its whole lifetime. end-state.ts decides
 // what a request to end, a stop and a return mean for its work.
 //
 // Invariants:
@@ -7,7 +7,7 @@
 //   Both reach the goroutines that it has started only when none of its shields is open.
 // - The body then has a grace period to clean up. An error that it throws is not a fault.
 //   Such an error is logged, unless the stop has caused it.
-// - A goroutine is never restarted. A supervised one is followed by a new one (goroutine-supervisor.ts).
+// - A goroutine is never restarted. A supervised one is followed by a new one (supervisor.ts).
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
 //   A supervised one waits for them.
 // - All of them end with the actor whose turn started the first one, or with the system.
@@ -16,7 +16,7 @@ import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from '../channels/channel.ts'
-import { runOf, type SignalledReceive } from '../channels/select/draining.ts'
+import { runOf, type SignalledReceive } from './draining.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
@@ -34,25 +34,16 @@ import {
   TurnEnded,
   WorkCut,
 } from '../errors.ts'
-import { GoContext } from './go-context.ts'
 import { cutGoroutine, reportStall } from '../supervision/cuts.ts'
 import { beginStopping, isAlive, requestStop } from '../supervision/lifecycle.ts'
-import type { Context } from './context.ts'
 import { go, Task } from './task.ts'
 import { threadOf } from './thread.ts'
 import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
 import { INCARNATION_ENDED } from '../turns/cancellation/waits.ts'
 import { birthOf } from '../frames/channel-frame.ts'
-import {
-  type EndEffect,
-  type EndEvent,
-  type Exit,
-  hasEndedByItself,
-  INITIAL_END_STATE,
-  stepEnd,
-} from './goroutine-end.ts'
-import type { SupervisedEntry } from './goroutine-supervisor.ts'
+import { type EndEffect, type EndEvent, type Exit, hasEndedByItself, INITIAL_END_STATE, stepEnd } from './end-state.ts'
+import type { SupervisedEntry } from './supervisor.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { hasRunDry, isInputOfService, leaveProducers, takeOutput } from './producer.ts'
 import { TaskWait } from './task-wait.ts'
@@ -196,7 +187,7 @@ export class GoroutineRunner {
   get hasEndedByItself(): boolean {
     return hasEndedByItself(this.#state)
   }
-  /** Applies an event of goroutine-end.ts, and returns its effects once they are carried out. */
+  /** Applies an event of end-state.ts, and returns its effects once they are carried out. */
   apply(event: EndEvent): readonly EndEffect[] {
     const [state, ...effects] = stepEnd(this.#state, event)
     const { cell } = this
@@ -243,7 +234,7 @@ export class GoroutineRunner {
       cell,
       'body',
       ctx => {
-        const result = run(new GoContext(ctx as Context, this, mailbox), ...args)
+        const result = run(threadOf(cell).goContextOf(ctx, this, mailbox), ...args)
         return this.supervised === undefined ? result : this.#withDescendants(result)
       },
       (thrown, value) => {
@@ -390,7 +381,7 @@ export class GoroutineRunner {
     // A leave, an upgrade and a limited request cut the goroutine, and report that.
     const isCutSoon = !core.phase.isStaying || core.cuts !== undefined || this.#cancelRequestLimit !== undefined
     if (this.stopped !== undefined || isCutSoon) return
-    if (this.hasLostMember) for (const member of childrenOf(cell)) core.spawning.remoteStages.reportStall(member)
+    if (this.hasLostMember) for (const member of childrenOf(cell)) core.goroutines.remoteStages.reportStall(member)
     const readsProducer = this.supervised?.kind === 'service' && (this.produced?.size ?? 0) > 0
     if (hasLostPeer || readsProducer || this.shields?.isOpen) reportStall(cell, () => core.describeWaitsOf(cell))
   }

@@ -1,5 +1,5 @@
 // How a goroutine ends, as a pure state machine: who has asked for its end, and whether its work is then complete.
-// goroutine-run.ts turns what happens into events, and carries out the effects.
+// runner.ts turns what happens into events, and carries out the effects.
 //
 // Invariants:
 // - A request, a stop and a cut are never taken back, and neither is complete work.

@@ -7,7 +7,12 @@
 import { type BehaviorValue, body, type Body, source } from '../behaviors/definition.ts'
 import { InvalidCall, describeValue } from '../errors.ts'
 import { describe } from '../values/sendable.ts'
-import type { SpawnOptions } from './spawn.ts'
+import type { ThreadLocation } from '../peers/thread-ids.ts'
+
+/** The options of `go` without a `localName`. They are those of a spawn, which checks them. */
+export interface GoOptions {
+  readonly on?: ThreadLocation | undefined
+}
 
 export interface GoroutineValue extends BehaviorValue {
   readonly [body]: Body
@@ -60,9 +65,9 @@ export function goroutineOf(value: unknown): GoroutineValue | undefined {
 export function parseGoArguments(
   what: unknown,
   rest: readonly unknown[],
-): { goroutine: GoroutineValue; args: readonly unknown[]; options: SpawnOptions } {
+): { goroutine: GoroutineValue; args: readonly unknown[]; options: GoOptions } {
   if (what instanceof GoroutineCall) {
-    const options = (rest[0] ?? {}) as SpawnOptions
+    const options = (rest[0] ?? {}) as GoOptions
     return { goroutine: what.goroutine, args: what.args, options }
   }
   const goroutine = goroutineOf(what)

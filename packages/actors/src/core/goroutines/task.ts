@@ -25,13 +25,14 @@ import { type GoroutineCall, parseGoArguments } from './goroutine.ts'
 import { flush } from '../actors/gate.ts'
 import { DeferredStart, type Started } from './spare-thread.ts'
 import { watchForCycle } from './task-cycle.ts'
-import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
+import { type GoroutineThread, threadOf } from './thread.ts'
+import type { ScopeOwner } from '../turns/scope-owner.ts'
 import { awaited } from '../keep-alive.ts'
 
 /** The handle of a goroutine that `go` returns. */
 export class Task {
   readonly #mailbox: Channel['sender']
-  readonly #core: ContextThread
+  readonly #core: GoroutineThread
   /** The goroutine's start. If that is deferred, reading its address places it at once (spare-thread.ts). */
   readonly #start: Pick<Started, 'address'>
   readonly #by: Cell | undefined
@@ -41,7 +42,7 @@ export class Task {
   #done: Promise<unknown> | undefined = undefined
 
   constructor(
-    core: ContextThread,
+    core: GoroutineThread,
     start: Pick<Started, 'address'>,
     by: Cell | undefined,
     ended: Promise<unknown>,
@@ -122,7 +123,7 @@ export class Task {
 
 /** Copies the arguments of a goroutine that may start again. Producers among them outlast its requests to end. */
 export function keptArguments(
-  core: ContextThread,
+  core: GoroutineThread,
   { goroutine, args }: GoroutineCall,
   to: Cell | undefined,
 ): unknown[] {
@@ -132,7 +133,7 @@ export function keptArguments(
 }
 
 /** Emits a `fault` event for a failure that no task waits for, unless it was reported elsewhere. */
-export function reportUnobserved(core: ContextThread, id: ActorId, error: unknown): void {
+export function reportUnobserved(core: GoroutineThread, id: ActorId, error: unknown): void {
   if (error instanceof ActorStopped || isLoss(error) || error instanceof SystemClosed) return
   if (error instanceof ActorFault && error.actor === id) return
   const method = error instanceof Refusal || error instanceof NotSendable ? 'body' : 'go'
@@ -140,7 +141,7 @@ export function reportUnobserved(core: ContextThread, id: ActorId, error: unknow
 }
 
 /** Converts an internal failure into the error that `done` rejects with, such as the body's original exception. */
-export function reasonOf(core: ContextThread, { id, home }: Address, error: unknown): unknown {
+export function reasonOf(core: GoroutineThread, { id, home }: Address, error: unknown): unknown {
   if (error instanceof ActorFault && error.actor === id && error.method === 'body') {
     if (error.cause instanceof Error) reportedErrors.add(error.cause)
     return error.cause ?? error

@@ -1,0 +1,26 @@
+// What one thread keeps for all its goroutines. Lower folders reach goroutines through this object, as they may not
+// import this one.
+import type { Cell } from '../turns/cell.ts'
+import { pipelines } from './pipelines.ts'
+import { RemoteStages } from './remote-stages.ts'
+import { GoroutineSpread } from './spread.ts'
+import { dismissReaders, type RunEnd } from './succession.ts'
+import { GoroutineSupervisor } from './supervisor.ts'
+import type { GoroutineThread } from './thread.ts'
+
+export class Goroutines {
+  readonly spread: GoroutineSpread
+  readonly remoteStages: RemoteStages
+  readonly pipelines = pipelines
+  readonly dismissReaders = dismissReaders
+  /** By the id of a supervised run: its end, until its actor has received that (supervisor.ts). */
+  readonly unreportedEnds = new Map<string, Promise<RunEnd>>()
+
+  constructor(core: GoroutineThread) {
+    this.spread = new GoroutineSpread(core)
+    this.remoteStages = new RemoteStages(core)
+  }
+  restoreSupervisor(cell: Cell, wire: unknown): void {
+    cell.extra!.supervisor = new GoroutineSupervisor(cell, wire as never)
+  }
+}

@@ -1,0 +1,75 @@
+// Connects the stages of a pipeline to the code that drains them (draining.ts). Channels know only the `pipelines` object.
+//
+// Invariant: a wait without a signal never gets here. So stages that close their output, and read until their input is
+// closed, end by themselves, and Troupe infers nothing about them.
+import { followProducer } from '../channels/moves/kept-senders.ts'
+import type { Cases, ChannelCase } from '../channels/select/cases.ts'
+import { rejectAsAborted, selectOnce } from '../channels/select/select.ts'
+import type { PipelineRules } from '../channels/thread.ts'
+import { refuseIfCancelled } from '../channels/waiter.ts'
+import { Aborted } from '../errors.ts'
+import { describeArguments } from '../supervision/argument-text.ts'
+import { markHandled } from '../turns/cancellation/paced-rejections.ts'
+import type { Cell } from '../turns/cell.ts'
+import {
+  drain,
+  isEndRequest,
+  mayConnectStages,
+  noteNewSender,
+  noteReturned,
+  noteSignalledReceive,
+  noteSignalledSelect,
+} from './draining.ts'
+import { followReader } from './producer.ts'
+import type { GoroutineRunner } from './runner.ts'
+import { reasonOf } from './task.ts'
+import type { GoroutineThread, StartedGoroutine } from './thread.ts'
+
+export const pipelines: PipelineRules = {
+  select(cases, signal) {
+    const stage = noteSignalledSelect(cases, signal)
+    return stage && markHandled(selectInPipeline(cases, stage, signal))
+  },
+  noteLoop(chan, reader, signal) {
+    noteSignalledReceive(chan, reader, signal)
+    ;(reader?.extra?.run as GoroutineRunner | undefined)?.producer?.noteLoop(chan)
+  },
+  mayConnectStages,
+  isEndRequest,
+  noteReturned,
+}
+
+async function selectInPipeline(cases: Cases, stage: ChannelCase, signal: AbortSignal): Promise<object> {
+  const { owner } = stage
+  try {
+    if (!isEndRequest(signal, owner)) return await selectOnce(cases, stage, signal)
+  } catch (error) {
+    if (!(error instanceof Aborted && isEndRequest(signal, owner))) throw error
+  }
+  const selectOpen = (open: Cases): Promise<object> => refuseIfCancelled(owner) ?? selectOnce(open, stage, undefined)
+  return (await drain(cases, owner!, selectOpen)) ?? (await rejectAsAborted(signal, stage))
+}
+
+/** Follows the channels among the arguments `init` of a goroutine that `by` has started. `isMember`: it is part of a `goAll`. */
+export function followStage(
+  core: GoroutineThread,
+  by: Cell | undefined,
+  { started, streams, inputs }: StartedGoroutine,
+  init: unknown[],
+  isMember: boolean,
+): void {
+  const starter = by?.extra?.run as GoroutineRunner | undefined
+  if (inputs.length > 0) followReader(inputs, init, started.outcome, isMember)
+  if (starter !== undefined && started.address.home !== core.platform.thread) {
+    core.goroutines.remoteStages.add(started, by!)
+    if (starter.producer !== undefined) starter.producer.hasRemoteChildren = true
+  }
+  for (const chan of streams) {
+    const { address, outcome } = started
+    const runner = core.directory.at(address)?.extra!.run as GoroutineRunner | undefined
+    const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(core, address, error))
+    chan.hasRemoteProducer ||= runner === undefined
+    void followProducer(chan, address, ended)
+    noteNewSender(by, chan, address, { isMember, inputs: () => describeArguments(core, init.slice(0, -1)).inputs })
+  }
+}

@@ -1,0 +1,74 @@
+// The services that goroutines need from their thread.
+//
+// Invariant: every thread is a Core (core/thread/core.ts), which implements this interface. So the cast below is safe.
+import type { Address } from '../actors/address.ts'
+import type { Chan } from '../channels/channel.ts'
+import type { Channel } from '../channels/ends.ts'
+import type { FailoverThread } from '../failover/thread.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { ScopeOwner } from '../turns/scope-owner.ts'
+import type { TurnContext } from '../turns/turn.ts'
+import type { GoOptions, GoroutineValue } from './goroutine.ts'
+import type { Goroutines } from './goroutines.ts'
+import type { StageCall } from './remote-stages.ts'
+import type { GoroutineRunner } from './runner.ts'
+import type { Started } from './spare-thread.ts'
+import type { RunEnd, RunEndWish } from './succession.ts'
+import type { SupervisorRequest } from './supervised-task.ts'
+
+/**
+ * A thread's status as a target for moves and goroutines. `unavailable`: it is the main thread, is starting or retiring,
+ * or has a full heap.
+ */
+export type ThreadStatus = 'idle' | 'busy' | 'unavailable'
+
+/** A new goroutine, with the channels among its arguments: those on which it can send, and those of `produce` that it reads. */
+export type StartedGoroutine = { readonly started: Started; readonly streams: Chan[]; readonly inputs: Chan[] }
+
+export interface GoroutineThread extends FailoverThread {
+  readonly core: GoroutineThread
+  readonly platform: FailoverThread['platform'] & {
+    /** Returns the current status of another thread of this process. */
+    threadStatus?(thread: number): ThreadStatus
+  }
+  readonly goroutines: Goroutines
+  /** Spawns the actor that a goroutine runs in (core/context/spawn.ts). */
+  readonly spawning: FailoverThread['spawning'] & {
+    goroutine(
+      by: Cell | undefined,
+      code: GoroutineValue,
+      init: unknown[],
+      options: GoOptions,
+      anchor?: Address,
+    ): StartedGoroutine
+    anchor(by: Cell | undefined, code: GoroutineValue, init: unknown[]): { cell: Cell; ended: Promise<unknown> }
+  }
+  /** Creates the `ctx` that a goroutine's function receives, around that of its actor. */
+  goContextOf(context: TurnContext, runner: GoroutineRunner, mailbox: Channel): object
+  /** Says what a goroutine waits for, as `troupe waits` does. */
+  describeWaitsOf(goroutine: Cell): string
+  log(cell: Cell, level: string, text: string, data: unknown): void
+  readonly calls: FailoverThread['calls'] & {
+    /** Hands a goroutine's thread a channel of the copies of its task (task-copy.ts). */
+    followGoroutine(goroutine: Address, end: object): void
+    /**
+     * Resolves once the messages that `thread` sent earlier have reached the actor, so that news of a stop or of a
+     * goroutine's end cannot overtake them.
+     */
+    afterMessagesFrom(thread: number, cell: Cell): Promise<void>
+    ask(thread: number, call: StageCall, args: unknown[]): Promise<unknown>
+    /** Asks a goroutine, and all below it, to end. Does nothing for an actor. */
+    askToEnd(goroutine: Address): void
+    /** Resolves when a goroutine on any thread has ended, with what has become of its work. Never rejects. */
+    awaitRunEnd(goroutine: Address, wish: RunEndWish): Promise<RunEnd>
+    /** Sends a request about the supervised goroutine `name` to its actor, wherever that is. */
+    supervise(actor: Address, name: string, request: SupervisorRequest): Promise<unknown>
+    /** Calls `markUnfinished` of succession.ts on the goroutine's thread. */
+    markUnfinished(goroutine: Address, channel: string): void
+  }
+}
+
+/** Returns the runtime of the owner's thread, cast to the interface that goroutines need. */
+export function threadOf({ core }: ScopeOwner): GoroutineThread {
+  return core as GoroutineThread
+}

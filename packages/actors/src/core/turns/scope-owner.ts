@@ -1,0 +1,12 @@
+// On whose behalf a `ctx` or a system spawns actors, starts goroutines and creates channels.
+import type { Cell } from './cell.ts'
+import type { TurnThread } from './thread.ts'
+
+/** An actor, or just a thread for code outside actors. */
+export interface ScopeOwner {
+  readonly core: TurnThread
+  readonly cell: Cell | undefined
+}
+
+/** The key of the method that returns the owner of a `ctx` or a system. The method throws once that `ctx` is no longer valid. */
+export const scopeOwner: unique symbol = Symbol('host')
