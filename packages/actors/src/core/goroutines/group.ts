@@ -9,7 +9,7 @@
 // - A group is one of its starter's waits. Whatever rejects those ends the group: a cancellation, a restart, a cut, a rollback.
 // - A signal that only asks its goroutine to end does the same to the members, so that each can finish its job.
 import type { Address } from '../actors/address.ts'
-import { checkOptionKeys } from '../behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { refuseIfCancelled } from '../channels/waiter.ts'
 import { Aborted, ActorStopped, describeValue, InvalidCall, isCausedBy, WorkCut } from '../errors.ts'
 import { checkOption } from '../option-checks.ts'
@@ -234,7 +234,7 @@ function checkArguments(calls: Iterable<unknown>, options: GroupOptions): void {
         : 'pass an array: goAll([worker(a), worker(b)])'
     throw new InvalidCall(`goAll: ${describeValue(calls)} is not a list of goroutines; ${advice}`)
   }
-  checkOptionKeys('goAll', options, ['limit', 'on', 'signal'] satisfies (keyof GroupOptions)[])
+  checkOptions('goAll', options, ['limit', 'on', 'signal'] satisfies (keyof GroupOptions)[])
   const { limit = Infinity, on, signal } = options
   const isLimit = limit === Infinity || (Number.isInteger(limit) && limit > 0)
   checkOption('goAll', 'limit', limit, isLimit, 'a whole number above 0')

@@ -9,7 +9,8 @@
 //   hands. Either way, the receiver must be private.
 // - The producer's thread ends the channel, so the end follows the values. The starter's thread reports a producer that
 //   never began, and the channel's home one that is lost (core/channels/stream.ts).
-import { body, checkOptionKeys } from '../behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
+import { body } from '../behaviors/definition.ts'
 import type { Chan, ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
 import { isAbortedByRequest, runOf, STAGE_LIMIT_MS } from './draining.ts'
@@ -59,7 +60,7 @@ export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[],
   if (typeof what !== 'function') throw new InvalidCall(USAGE)
   const core = threadOf(by)
   const [args, options] = goroutineOf(what) === undefined ? [[], rest[0] ?? {}] : [rest, {}]
-  checkOptionKeys('produce', options, OPTION_KEYS)
+  checkOptions('produce', options, OPTION_KEYS)
   if (endsWithOptions(what, args)) throw new InvalidCall(MISPLACED_OPTIONS)
   const { on, ...channelOptions } = options as ProduceOptions
 

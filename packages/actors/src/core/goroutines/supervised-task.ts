@@ -5,7 +5,7 @@
 import type { Address } from '../actors/address.ts'
 import { flush } from '../actors/gate.ts'
 import { ActorRef } from '../actors/ref.ts'
-import { checkOptionKeys } from '../behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { type Channel, notePassedEnds, type Sender } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
@@ -48,8 +48,11 @@ interface Options {
   readonly queue?: boolean
 }
 const OPTION_KEYS = ['localName', 'restart', 'kind', 'queue'] satisfies (keyof Options)[]
+/** With the options of a goroutine without a name, so that the error for a misspelt `localName` suggests that. */
+const ALL_OPTION_KEYS = [...OPTION_KEYS, 'on', 'name', 'pinned']
 
 function checkedOptions(options: object): Options {
+  checkOptions('go with a localName', options, OPTION_KEYS)
   const { localName: name, kind, restart, queue } = options as Options
   checkOption('go', 'localName', name, typeof name === 'string' && name !== '', 'a string that is not empty')
   checkOption('go', 'kind', kind, kind === 'job' || kind === 'service', KINDS)
@@ -62,14 +65,13 @@ function checkedOptions(options: object): Options {
     'left out, as a service always restarts',
   )
   checkFlag('go', 'queue', queue)
-  checkOptionKeys('go with a localName', options, OPTION_KEYS)
   return options as Options
 }
 
 /** Returns undefined unless the arguments of `go` ask for a supervised goroutine. Throws as `go` does. */
 export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unknown): SupervisedTask | undefined {
   if (!(call instanceof GoroutineCall) || typeof options !== 'object' || options === null) return undefined
-  if (!OPTION_KEYS.some(option => option in options)) return undefined
+  if (!OPTION_KEYS.some(option => option in options)) return void checkOptions('go', options, ALL_OPTION_KEYS)
   const { localName, kind, restart = kind === 'service', queue } = checkedOptions(options)
   if (cell === undefined) throw new InvalidCall(NEEDS_ACTOR)
   const core = threadOf(cell)
