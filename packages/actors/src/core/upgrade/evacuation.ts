@@ -7,7 +7,7 @@
 // - The work and the goroutines of an upgraded actor are cut at the limit. Those of other actors keep this thread alive,
 //   and the upgrade does not wait for them. So does a goroutine of the program, unless `#mustEnd` holds.
 // - A goroutine that must end has its signal aborted, and is stopped after a grace period.
-// - A goroutine that `started` has adopted on another thread is asked to end at once, as its successor waits for that.
+// - A supervised goroutine whose actor has moved to another thread is asked to end at once, as its next run waits for that.
 //   So is a service on another thread that has goroutines here, as it must start those again.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
 import type { Cell } from '../turns/cell.ts'

@@ -1,5 +1,5 @@
-// The uses of Node.js APIs that are not public, apart from time/rebuilt-timers.ts, core/offload/file-blobs.ts and
-// core/turns/legacy/abort-delivery.ts. docs/reference/process.md lists all.
+// The uses of Node.js APIs that are not public, apart from time/rebuilt-timers.ts and core/offload/file-blobs.ts.
+// docs/reference/process.md lists all.
 //
 // Invariant: on a runtime that lacks one of them, its function returns a neutral value.
 import type { Server, Socket } from 'node:net'
