@@ -18,6 +18,7 @@ const header = 'date,delay,distance,origin,destination\n'
 const line = '2001/01/31 17:05,-12,407,LAS,OAK\n'
 
 const utf16le = (text: string): Buffer => Buffer.from(text, 'utf16le')
+const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1')
 
 async function read(content: string | Uint8Array): Promise<Flight[]> {
   const path = join(folder, 'flights')
@@ -78,12 +79,15 @@ describe('good files', () => {
       1,
     ],
     'CSV as Excel saves it in the United States': [`${header}1/31/2001 17:05,-12,407,LAS,OAK\r\n`, 1],
-    'tabs, in UTF-16 as Excel saves Unicode text': [utf16le(`\ufeff${header}${line}`.replaceAll(',', '\t')), 1],
     'tabs, with empty columns between': [`note\t\t${header}\t\t${line}`.replaceAll(',', '\t'), 1],
-    'UTF-16 without a byte order mark': [utf16le(header + line), 1],
-    'UTF-16 with the higher byte first': [utf16le(`\ufeff${header}${line}`).swap16(), 1],
-    'Windows-1252': [Buffer.from(`${header.trim()},note\n${`${line.trim()},Zürich\n`.repeat(5_000)}`, 'latin1'), 5_000],
-    'UTF-8 with characters cut in two': [`${header.trim()},note\n${`${line.trim()},ü—😀\n`.repeat(5_000)}`, 5_000],
+    'Windows-1252 in another column': [latin1(`note,${header}Zürich,${line}Café,${line}"Bogotá",${line}`), 3],
+    'Windows-1252 in a title': [latin1(`ÄÖÜ\n${header}${line}`), 1],
+    'UTF-8, and then Windows-1252': [Buffer.concat([Buffer.from(`n,${header}é,${line}`), latin1(`é,${line}`)]), 2],
+    'no-break spaces in UTF-8': [header.replace('delay', 'delay\xa0(min)') + line.replace('407', '407\u202fmi'), 1],
+    'UTF-8 with characters cut in two': [
+      header + line.replace('-12', `−${'\u200b'.repeat(20)}12`).repeat(1_000),
+      1_000,
+    ],
     'a block copied with its fence': [`\n\`\`\`csv\n${header}${line}\`\`\`\n`, 1],
     'a block of JSON copied with its fence': [`\`\`\`json\n[${object}]\n\`\`\`\nand more`, 1],
     'JSON edited by hand': [`// exported today\n[${object}, /* again */ ${object},\n]`, 2],
@@ -120,7 +124,22 @@ describe('faults of a file', () => {
     'is compressed by gzip; unpack it first': [gzipSync(header + line)],
     'is a workbook or another ZIP archive, not text; save its sheet as CSV': ['PK\x03\x04\x14\0'],
     'is a workbook, not text; save its sheet as CSV': [Uint8Array.of(0xd0, 0xcf, 0x11, 0xe0, 0xa1)],
-    'is not text, or damaged': [Buffer.concat([utf16le(`\ufeff${header}`), Uint8Array.of(0x00)])],
+    'is UTF-16 text; save it as UTF-8': [header + line, `[${object}]`]
+      .flatMap(text => [text, `\ufeff${text}`])
+      .flatMap(text => [utf16le(text), utf16le(text).swap16()]),
+    "row 1, column distance: '1\ufffd100' is not UTF-8 text; save the file as UTF-8": [
+      latin1(header + line.replace('407', '1\xa0100')),
+      latin1(`[${object.replace('407', '"1\xa0100"')}]`),
+    ],
+    "row 1, column delay: '\ufffd12' is not UTF-8 text; save the file as UTF-8": [
+      latin1(header + line.replace('-12', '\x9612')), // an en dash as the minus sign
+    ],
+    "header, column delay: 'Delay\ufffd(min)' is not UTF-8 text; save the file as UTF-8": [
+      latin1(header.replace('delay', 'Delay\xa0(min)') + line),
+    ],
+    "header, column date: 'date\ufffd' is not UTF-8 text; save the file as UTF-8": [
+      latin1(header.replace(/[,\n]/g, '\xa0$&') + line),
+    ],
     // JSON
     'row 1: not a JSON array of flights: an object stands alone': [object, `${object}\n${object}`],
     'row 2: the file ends before the array does': [
@@ -157,9 +176,7 @@ describe('faults of a file', () => {
 
   test('text that turns to garbage far behind the beginning', async () => {
     const rows = 5_000 // many reads of the file
-    const broken = (text: string) => fault(Buffer.concat([Buffer.from(text), Uint8Array.of(0xff, 0xff)]))
-    expect(await broken(header + line.repeat(rows))).toMatch(/^row 5001, column date: 'ÿÿ' is not a date/)
-    expect(await broken(`é,${header}${`é,${line}`.repeat(rows)}`)).toMatch(/^after row \d+: text that is damaged$/)
+    expect(await fault(latin1(`${header}${line.repeat(rows)}ÿÿ`))).toMatch(/^row 5001, column date: '..' is not UTF-8/)
     expect(await fault(`[${`${object},`.repeat(rows)}7]`)).toMatch(/^row 5001: 7 is not an object/)
     expect(await fault(header + line.repeat(rows) + line.replace('OAK', 'oak.') + line.repeat(rows))).toMatch(
       /^row 5001, column destination: 'oak.' is not an airport code/,

@@ -50,7 +50,7 @@ export class FlightFile {
       }
     } catch (error) {
       signal?.throwIfAborted()
-      throw this.#explained(error, row)
+      throw this.#explained(error)
     }
     if (row === 0) throw this.#error('holds no flights')
   }
@@ -66,16 +66,13 @@ export class FlightFile {
     }
   }
 
-  #explained(error: unknown, rowsBefore: number): unknown {
+  #explained(error: unknown): unknown {
     if (error instanceof RowError) {
       const row = error.row === 'header' ? 'header' : `row ${error.row}`
       return this.#error(`${row}${error.column === undefined ? '' : `, column ${error.column}`}: ${error.message}`)
     }
     if (error instanceof NotText) return this.#error(error.message)
     const code = error instanceof Error && 'code' in error ? String(error.code) : ''
-    if (code === 'ERR_ENCODING_INVALID_ENCODED_DATA') {
-      return this.#error(rowsBefore === 0 ? 'is not text, or damaged' : `after row ${rowsBefore}: text that is damaged`)
-    }
     const fault = faults[code]
     if (fault !== undefined) return this.#error(fault)
     // Other system errors keep their message, such as "EIO: i/o error, read".

@@ -6,7 +6,7 @@
 // - Names are case-insensitive. A column that is named twice is refused, as either could be meant.
 import { normalizeText } from './cells.ts'
 import { type Column, columns } from './flights.ts'
-import { RowError } from './row-error.ts'
+import { missingColumn, RowError } from './row-error.ts'
 
 const separators = [',', ';', '\t', '|'] as const
 export type Separator = (typeof separators)[number]
@@ -23,11 +23,8 @@ export function separatorOf(text: string): Separator {
       if (named.length > bestMatch.length) bestMatch = named
     }
   }
-  throw new RowError(
-    'header',
-    columns.find(column => !bestMatch.includes(column)),
-    'missing',
-  )
+  const missing = columns.find(column => !bestMatch.includes(column))!
+  throw missingColumn(missing, text.split(/[,;\t|\r\n]/))
 }
 
 export type Positions = { readonly [column in Column]: number }

@@ -18,8 +18,19 @@ export class RowError extends Error {
 /** Returns the error for a value that is missing or invalid in its column. */
 export function invalidCell(row: number, column: string, value: unknown, expected: string): RowError {
   if (value === undefined) return new RowError(row, column, 'missing')
-  return new RowError(row, column, `${formatValue(value)} is not ${expected}`)
+  return new RowError(row, column, `${formatValue(value)} is not ${isUndecoded(value) ? UTF_8 : expected}`)
 }
+
+/** Returns the error for a column that no header names. `cells` are those of the lines that were searched. */
+export function missingColumn(column: string, cells: readonly string[]): RowError {
+  const undecoded = cells.find(cell => isUndecoded(cell) && cell.toLowerCase().includes(column))
+  const message = undecoded === undefined ? 'missing' : `${formatValue(undecoded)} is not ${UTF_8}`
+  return new RowError('header', column, message)
+}
+
+const UTF_8 = 'UTF-8 text; save the file as UTF-8'
+/** True for text with bytes that were not UTF-8, such as the no-break space of Windows-1252. */
+const isUndecoded = (value: unknown): boolean => typeof value === 'string' && value.includes('\ufffd')
 
 /** Formats a value from the file as a short printable string on one line. */
 export function formatValue(value: unknown): string {
