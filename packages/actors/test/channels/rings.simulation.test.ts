@@ -336,6 +336,18 @@ describe('a channel returns to a ring', () => {
       expect(upTo(3_000).map(() => receiver!.tryReceive()?.value)).toEqual(upTo(3_000))
     }))
 
+  test.each([2 ** 31, 2 ** 32 + 1, 2 ** 53])('a capacity of %i holds a backlog that no ring has room for', capacity =>
+    onRings(async cores => {
+      const [home, sender, receiver] = everywhere<string>(cores, capacity)
+      const values = upTo(100).map(n => String(n).padEnd(50_000))
+      for (const value of values) expect(sender!.trySend(value)).toBe(true)
+      await cores.sim.sleep(50)
+      expect(hasRing(home!)).toBe(false)
+      sender!.close()
+      expect(await Array.fromAsync(receiver!)).toEqual(values)
+    }),
+  )
+
   test('a channel gets a ring again when another thread uses it, after one thread has passed values only to itself', () =>
     onRings(async cores => {
       const ends = everywhere<unknown>(cores, 4)

@@ -29,6 +29,8 @@ const IS_CLOSED = 1
 const IS_POLLED = 2
 const IS_LENT = 4
 const COUNT_SHIFT = 3
+/** The most slots that can be in use, whatever the capacity. A higher count would wrap to a negative one. */
+const MAX_USED = 2 ** (31 - COUNT_SHIFT) - 1
 /** The first word of a gauge that a thread is about to fill in. */
 const RESERVED = -1
 
@@ -116,7 +118,7 @@ export class Gauge {
       const word = Atomics.load(words, at + TAKEN)
       const inRing = (word & IS_LENT) === 0 ? 0 : (base as RingSealer).sealRing()
       const used = wrapped((typeof base === 'number' ? base : Atomics.load(words, at + BASE)) + (word >> COUNT_SHIFT))
-      const isRefused = (word & IS_CLOSED) !== 0 || inRing + used + count > limit
+      const isRefused = (word & IS_CLOSED) !== 0 || inRing + used + count > Math.min(limit, MAX_USED)
       const next = isRefused ? word : word + (count << COUNT_SHIFT)
       if (Atomics.compareExchange(words, at + TAKEN, word, next) === word) return !isRefused
     }

@@ -47,11 +47,13 @@ export class Arena {
   readonly threads: ArenaThreads
   readonly #slabBytes: number
   readonly #slabShift: number
+  /** Half the arena, since its tables leave no room for a larger power of two. Sizes up to this are safe to shift. */
+  readonly #maxBlockBytes: number
   readonly #slabs = new Array<Slab | undefined>(SLABS).fill(undefined)
   /** This thread's slabs that have a free block, by the binary logarithm of their block size. */
   readonly #withRoom: Slab[][] = Array.from({ length: 32 }, () => [])
 
-  /** The size of `memory` is a power of two. */
+  /** The size of `memory` is a power of two, at most 2 GiB, because addresses are signed 32-bit words. */
   constructor(memory: ArrayBufferLike, threads: ArenaThreads) {
     this.words = new Int32Array(memory)
     this.bytes = new Uint8Array(memory)
@@ -59,10 +61,12 @@ export class Arena {
     this.threads = threads
     this.#slabShift = log2(memory.byteLength / SLABS)
     this.#slabBytes = 1 << this.#slabShift
+    this.#maxBlockBytes = memory.byteLength / 2
   }
 
-  /** Returns the address of at least `bytes` bytes with arbitrary content, or 0 if the arena is full. */
+  /** Returns the address of at least `bytes` bytes with arbitrary content, or 0 if the arena has no room for them. */
   allocate(bytes: number): number {
+    if (bytes > this.#maxBlockBytes) return 0
     const sizeClass = 32 - Math.clz32((bytes - 1) | (MIN_BLOCK_BYTES - 1))
     const withRoom = this.#withRoom[sizeClass]!
     if (withRoom.length === 0 && !this.#addSlab(1 << sizeClass, withRoom)) return 0
@@ -143,5 +147,5 @@ export class Arena {
   }
 }
 
-/** Rounds up. */
+/** Rounds up. `count` is from 1 to 2^32. */
 export const log2 = (count: number): number => 32 - Math.clz32(count - 1)

@@ -478,7 +478,7 @@ export class Port {
         if (!this.#isOwing) this.#rings.owe(this)
         this.#isOwing = true
         // Other threads fill or empty the buffer, too.
-        seats.putOff(seat, side, Math.min(MAX_UNCHECKED_OPERATIONS, missing >> 1))
+        seats.putOff(seat, side, Math.min(2 * MAX_UNCHECKED_OPERATIONS, missing) >> 1)
         if (seats.parkedThreads(side) === 1) return
         withNapping = false
         continue

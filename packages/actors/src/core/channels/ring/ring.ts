@@ -108,9 +108,9 @@ export class Ring {
     this.#firstCell = Atomics.load(arena.words, this.#at + CELLS) >> 3
     this.#size = Atomics.load(arena.words, this.#at + SIZE)
   }
-  /** A ring with fewer cells than its capacity asks to be sealed when they are full. Undefined if the arena is full. */
+  /** A ring with fewer cells than its capacity asks to be sealed when they are full. Undefined if the arena lacks room. */
   static create(arena: Arena, capacity: number, minCells: number = capacity): Ring | undefined {
-    const size = 1 << log2(minCells)
+    const size = 2 ** Math.ceil(Math.log2(minCells))
     const address = arena.allocate(HEADER_BYTES)
     const cells = address && arena.allocate(8 * size)
     if (cells === 0) return void (address && arena.free(address))
