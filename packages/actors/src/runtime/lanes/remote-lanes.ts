@@ -192,7 +192,7 @@ export class RemoteLanes {
     if (encoding === frame.PRIMITIVES) to = this.#append(to, { bytes: source, start: at.body, end })
     else if (encoding === frame.FLAT) to = this.#append(to, this.#codec.transcodeFlat(source, at.body))
     else to = this.#append(to, this.#codec.transcode(source, at.body, end))
-    const size = (to + 3) & ~3
+    const size = Math.ceil(to / 4) * 4 // `shared` bytes are copied in here, so this can exceed 32 bits.
     const kept = head & 0x0fff_fffc // Keep all fields but padding, encoding and version. The version is restored below.
     this.#words[1] =
       (head & 0xc000_0000) | ((size - to) << 28) | kept | (encoding === frame.FLAT ? frame.PACKED : encoding)

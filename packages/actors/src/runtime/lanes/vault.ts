@@ -242,6 +242,7 @@ export class VaultWriter implements Vault {
     end: number,
     room: number,
   ): number {
+    if (room > MAX_VAULT_BYTES) return 0 // Its block's size would wrap to a small one.
     // Only actor state is updated in place, so only those records are double-buffered.
     const double = kind === 'state'
     const block = this.#allocate(sizeFor(RECORD_BYTES + (double ? 2 : 1) * padded(room)))
