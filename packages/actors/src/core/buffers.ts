@@ -11,6 +11,8 @@
 
 /** Smaller buffers are left to the garbage collector. */
 export const MIN_FREED_BYTES = 32 * 1024
+/** Up to this many bytes, a loop copies faster than `set`. */
+export const MAX_LOOP_COPY_BYTES = 64
 /** Below this many bytes, `set` is faster than a call into Node.js. */
 const MIN_NATIVE_COPY_BYTES = 256
 /** At most this share of a claimed or reused buffer is unused, because queues count the size of the content. */
@@ -79,10 +81,10 @@ export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint
 
 /** Copies bytes into a buffer of their own, which they fill. */
 export function sliceBytes(bytes: Uint8Array, start: number, end: number): Uint8Array<ArrayBuffer> {
-  if (end - start < MIN_NATIVE_COPY_BYTES) return new Uint8Array(bytes.subarray(start, end))
   const size = end - start
   const copy = size < MIN_FREED_BYTES ? new Uint8Array(size) : new Uint8Array(takeBuffer(size, size))
-  copyBytes(bytes, start, end, copy, 0)
+  if (size > MAX_LOOP_COPY_BYTES) copyBytes(bytes, start, end, copy, 0)
+  else for (let i = 0; i < size; i++) copy[i] = bytes[start + i]!
   return copy
 }
 

@@ -2,7 +2,7 @@
 //
 // Invariant: frames to other threads are discarded. probe.ts records messages before they become frames.
 import type { TurnThread } from '../core/turns/thread.ts'
-import type { FrameCodec } from '../core/platform.ts'
+import type { FrameCodec, Packed } from '../core/platform.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
 import { OffloadingInPlace } from './simulation/offloading-in-place.ts'
 import { Random } from './simulation/random.ts'
@@ -99,18 +99,25 @@ export class ProbePlatform implements ThreadPlatform {
     // A probe needs no serialization: outgoing values are already checked and copied, and the encoded bytes are never
     // read.
     writeFlat: () => -1,
-    packInto: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
+    packInto: noBytes,
     findLoss: () => undefined,
     decoded: { bytes: 0, kinds: 0 },
     readFlat() {
       throw new Error('a probe gets no frames')
     },
-    pack: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
+    encode: () => new Uint8Array(0),
+    pack: noBytes,
+    borrow: noBytes,
     validate: () => {},
-    packWire: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
+    packWire: noBytes,
+    borrowWire: noBytes,
     transcode: (bytes, start, end) => ({ bytes, start, end }),
     decode() {
       throw new Error('a probe gets no frames')
     },
   }
+}
+
+function noBytes(): Packed {
+  return { bytes: new Uint8Array(0), start: 0, end: 0 }
 }

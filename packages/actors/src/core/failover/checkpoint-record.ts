@@ -7,16 +7,16 @@
 //
 // Invariants:
 // - A record holds no reference into this thread's heap.
-// - All records share one buffer, whose content is valid until the next write.
+// - A writer has one buffer, whose content is valid until its next write.
 // - Writing a record does not transfer the channel ends in it, since the record may never be read.
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
-import { copyBytes, packState, type RefuseMove, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
+import { packState, type RefuseMove, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
 import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
 import { FLAT, PACKED } from '../frames/frame.ts'
-import { type Packed, type Pins, SHARES } from '../platform.ts'
+import { type Borrowed, type Pins, SHARES } from '../platform.ts'
 import type { LiveRoute } from '../moving/live-route.ts'
 import { threadOf } from '../moving/thread.ts'
 import type { FailoverThread } from './thread.ts'
@@ -95,8 +95,7 @@ export class RecordWriter {
     if (parent !== undefined || extra?.name !== undefined || sourceRecord === 0 || move !== undefined) {
       flags |= HAS_EXTRAS
       // Shared buffers in the options need no pins, because the actor's behavior has them.
-      const sealed =
-        sourceRecord === 0 ? copyBytes(core.platform.codec.pack(loaded!.behavior[source], true)) : undefined
+      const sealed = sourceRecord === 0 ? core.platform.codec.encode(loaded!.behavior[source], true) : undefined
       const extras: SpawnExtras = [parent && new ActorRef(parent, undefined), extra?.name, sealed, extra?.as, move]
       at = this.#writeValue(at, extras)
     }
@@ -121,6 +120,8 @@ export class RecordWriter {
 
   /** Writes a state record. Throws the error that `refuse` creates if the state cannot be serialized. */
   state(cell: Cell, packing: Checkpoint, refuse: RefuseMove): number {
+    // The check may send a warning, which would make `entries` forget the channel ends in the state.
+    if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     const { entries } = this.#core.channels
     entries.begin()
     try {
@@ -135,8 +136,7 @@ export class RecordWriter {
       typeof state === 'object' && state !== null && loaded!.behavior.snapshot === undefined
         ? core.platform.codec.writeFlat(state, this.bytes, HEAD_BYTES)
         : -1
-    const end = flat < 0 ? this.#copy(HEAD_BYTES, packState(cell, refuse)) : flat
-    if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
+    const end = flat < 0 ? this.#copy(HEAD_BYTES, packState(cell, refuse, borrowState)) : flat
     this.#repack(cell, packing)
     this.#writeHeader(epochOf(cell), extra!.endedIncarnations, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
     const { runtimeState } = packing
@@ -160,7 +160,7 @@ export class RecordWriter {
       timerCount > 0 || restarts.length > 0 || origin !== undefined || follows || extra.supervisor !== undefined
     const any = calls || has || (extra.watching?.size ?? 0) > 0 || extra.lastSequences !== undefined
     const extras = (): StateExtras => ({ ...runtimeStateOf(cell), timersMade: timerCount, restarts })
-    packing.runtimeState = any ? copyBytes(core.platform.codec.pack(extras())) : NOTHING
+    packing.runtimeState = any ? core.platform.codec.encode(extras()) : NOTHING
   }
 
   /**
@@ -180,9 +180,9 @@ export class RecordWriter {
     words[3] = d
   }
   #writeValue(at: number, value: unknown, shares = false): number {
-    return this.#copy(at, this.#core.platform.codec.pack(value, shares))
+    return this.#copy(at, this.#core.platform.codec.borrow(value, shares))
   }
-  #copy(at: number, { bytes, start, end }: Packed): number {
+  #copy(at: number, { bytes, start, end }: Borrowed): number {
     const length = end - start
     if (bytes[start] === SHARES) this.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
     this.#reserve(at + length)
@@ -203,6 +203,8 @@ export class RecordWriter {
     if (old.length > MAX_RETAINED_BYTES) free(old)
   }
 }
+
+const borrowState = (plain: unknown, { core }: Cell): Borrowed => core.platform.codec.borrow(plain, true)
 
 /** The actor's epoch, which grows with each move. */
 function epochOf({ address, extra }: Cell): number {

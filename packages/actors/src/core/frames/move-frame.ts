@@ -94,7 +94,7 @@ export const FENCE_KINDS: readonly FenceAnswer[] = ['way', 'end', 'mark', 'gone'
 
 /**
  * A serialized actor, as sent to the target of a move (core/moving/snapshot.ts). `rest` is everything but the state,
- * and `sealed` is its encoding if it holds more than primitives. `state` is valid only until the next value is packed.
+ * and `sealed` is its encoding if it holds more than primitives.
  */
 export interface PackedActor {
   readonly rest: readonly unknown[]

@@ -9,7 +9,7 @@ import { allocate, claim, release, temporary } from '../buffers.ts'
 import * as frame from '../frames/frame.ts'
 import type { HeldFrame, Parcel } from '../frames/frame.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
-import { FIRST_REMOTE_THREAD, type Packed } from '../platform.ts'
+import { type Borrowed, FIRST_REMOTE_THREAD, type Packed } from '../platform.ts'
 import { writePrimitive } from '../values/primitives.ts'
 import type { MessagingThread } from './thread.ts'
 
@@ -145,7 +145,7 @@ export abstract class ScratchFrame {
     const { platform, channels } = this.core
     if (this.#common?.args === value) return this.packed(at, value)
     const { bytes } = this
-    let result: number | Packed
+    let result: number | Borrowed
     channels.entries.begin()
     this.#isLent = true
     try {
@@ -167,13 +167,13 @@ export abstract class ScratchFrame {
   /** Writes a list of arguments that Troupe has made, in one pass if it is short. */
   protected list(at: number, list: unknown, count: number): void {
     const { platform, channels } = this.core
-    const short = this.isRemote || !Array.isArray(list) ? undefined : platform.codec.packShort?.(list)
+    const short = this.isRemote || !Array.isArray(list) ? undefined : platform.codec.borrowShort?.(list)
     if (short === undefined) return this.packed(at, list, count)
     channels.entries.begin()
     this.#copyIn(at, short, count)
   }
   protected packed(at: number, value: unknown, count = 1): void {
-    this.#copyIn(at, this.pack(value), count)
+    this.#copyIn(at, this.#borrow(value), count)
   }
   #copyIn(at: number, packed: Packed, count: number): void {
     const { bytes, start, end } = packed
@@ -207,14 +207,14 @@ export abstract class ScratchFrame {
   }
 
   /** Encodes a value. If that fails, the channel ends in the value are not transferred. */
-  protected pack(value: unknown): Packed {
+  #borrow(value: unknown): Borrowed {
     const { platform, channels } = this.core
     const common = this.#common
     const isCommon = common !== undefined && common.args === value
     channels.entries.begin()
     if (isCommon && common.packed !== undefined && common.isRemote === this.isRemote) return common.packed
     try {
-      const packed = this.isRemote ? platform.codec.packWire(value) : platform.codec.pack(value, true)
+      const packed = this.isRemote ? platform.codec.borrowWire(value) : platform.codec.borrow(value, true)
       if (isCommon && !channels.entries.gave)
         this.#common = { args: value, isRemote: this.isRemote, packed: copyPacked(packed) }
       return packed
@@ -248,6 +248,6 @@ export abstract class ScratchFrame {
 }
 
 /** Copies packed bytes out of the codec's buffer, which the next value overwrites. */
-function copyPacked({ bytes, start, end }: Packed): Packed {
+function copyPacked({ bytes, start, end }: Borrowed): Packed {
   return { bytes: new Uint8Array(bytes.subarray(start, end)), start: 0, end: end - start }
 }

@@ -137,7 +137,7 @@ function packed(cell: Cell, to: number, rest: readonly unknown[]): PackedActor {
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
   const write = to < FIRST_REMOTE_THREAD ? packPlain : packForRemoteNode
-  const sealed = rest.length === BARE_KEY_ITEMS || rest.every(isPlain) ? undefined : copyBytes(write(rest, cell))
+  const sealed = rest.length === BARE_KEY_ITEMS || rest.every(isPlain) ? undefined : viewOf(write(rest, cell))
   const state = packState(cell, moveFailure, write)
   const bytes = state.end - state.start + (sealed?.length ?? 0)
   if (to < FIRST_REMOTE_THREAD || bytes <= MAX_REMOTE_FRAME_BYTES) return { rest, sealed, state }
@@ -244,7 +244,7 @@ export const FEED = '~feed'
 /** Builds the error to throw when a state cannot be serialized. */
 export type RefuseMove = (address: Address, why: 'state' | 'too-large', text: string, cause?: unknown) => TroupeError
 
-/** Returns the state as msgpack, valid until the codec packs its next value. Throws the error that `refuse` builds. */
+/** Returns the state as msgpack, in bytes that the caller owns unless `write` borrows them. Throws the error that `refuse` builds. */
 export function packState(cell: Cell, refuse: RefuseMove, write = packPlain): Packed {
   const { core, address } = cell
   const packed = plainState(cell, refuse, write)
@@ -318,6 +318,6 @@ export function pauseTimers(cell: Cell): UserTimer[] {
   return set
 }
 
-export function copyBytes({ bytes, start, end }: Packed): Uint8Array {
-  return new Uint8Array(bytes.subarray(start, end))
+function viewOf({ bytes, start, end }: Packed): Uint8Array {
+  return bytes.subarray(start, end)
 }

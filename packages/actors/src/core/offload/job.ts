@@ -16,7 +16,7 @@ import {
   withRan,
   tracedRefusals,
 } from '../errors.ts'
-import { free, MIN_FREED_BYTES, release, sliceBytes } from '../buffers.ts'
+import { free, MIN_FREED_BYTES } from '../buffers.ts'
 import {
   type Attached,
   AttachmentCollector,
@@ -30,8 +30,6 @@ import { closeTransfers } from './platform-objects.ts'
 import { assertNever, type FrameCodec } from '../platform.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 
-/** Up to this many bytes, a loop copies faster than a typed array's methods. */
-export const MAX_LOOP_COPY_BYTES = 64
 /** So few encoded bytes, such as a placeholder, are part of what each run takes. The number of runs limits them. */
 const MAX_UNCOUNTED_BYTES = 64
 /** A port transfers buffers without a copy. Below this size, its message costs more than a copy through shared memory. */
@@ -227,10 +225,7 @@ function argumentsOf({ name, args, single }: Job, codec: FrameCodec, source: Att
 
 function pack(codec: FrameCodec, value: unknown, root: string, collector?: AttachmentCollector): PackedBytes {
   try {
-    const { bytes, start, end } = collect(collector, () => codec.pack(value))
-    const packed = copyOfRange(bytes, start, end)
-    if (packed.length >= MIN_FREED_BYTES) release(bytes)
-    return packed
+    return collect(collector, () => codec.encode(value))
   } catch (error) {
     if (error instanceof NotSendable) {
       const advice = collector?.listeners && ARGUMENT_ADVICE.get(error.what)
@@ -240,13 +235,6 @@ function pack(codec: FrameCodec, value: unknown, root: string, collector?: Attac
     // A getter or a user's codec threw.
     throw new ActorFault(`${root}: ${messageOf(error)}`, { cause: error })
   }
-}
-
-export function copyOfRange(bytes: Uint8Array, start: number, end: number): PackedBytes {
-  if (end - start > MAX_LOOP_COPY_BYTES) return sliceBytes(bytes, start, end)
-  const copy = new Uint8Array(end - start)
-  for (let at = start; at < end; at++) copy[at - start] = bytes[at]!
-  return copy
 }
 
 /** Decodes a value, and frees its bytes. */

@@ -8,7 +8,6 @@ import { FIRST_REMOTE_THREAD, type Pins, SHARES } from '../platform.ts'
 import { InvalidCall } from '../errors.ts'
 import { serializerKey, type Serializer } from './sendable.ts'
 import type { ValueReceiver, ValueThread } from './thread.ts'
-import { MIN_FREED_BYTES, release, sliceBytes } from '../buffers.ts'
 
 /** The size of the pooled buffer from which the bytes of small `Sealed` (pre-encoded) values are allocated. */
 const BLOCK_BYTES = 16 * 1024
@@ -63,10 +62,7 @@ Object.defineProperty(Sealed.prototype, serializerKey, { value: sealedSerializer
 
 /** Encodes a value into its own buffer, for threads of this process. The caller pins shared buffers. Throws NotSendable. */
 export function packed({ platform }: ValueThread, value: unknown, apart?: object[]): Uint8Array {
-  const { bytes, start, end } = platform.codec.pack(value, true, apart)
-  const copy = sliceBytes(bytes, start, end)
-  if (copy.length >= MIN_FREED_BYTES) release(bytes)
-  return copy
+  return platform.codec.encode(value, true, apart)
 }
 /** A value that is encoded for this process. */
 export type LocalSealed = Uint8Array | SealedWithBuffers
@@ -106,7 +102,7 @@ export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): u
  */
 export function sealedBy(core: ValueThread, value: unknown): Sealed {
   const { codec, node } = core.platform
-  const { bytes, start, end, sealed: within = 0 } = node === undefined ? codec.pack(value) : codec.packWire(value)
+  const { bytes, start, end, sealed: within = 0 } = node === undefined ? codec.borrow(value) : codec.borrowWire(value)
   return new Sealed(copyBytes(bytes, start, end), within + 1)
 }
 export function unsealed(to: ValueReceiver, bytes: Uint8Array): unknown {

@@ -6,10 +6,11 @@
 // - The first byte distinguishes the local dialect from the wire dialect (wire-codec.ts).
 // - TRUST: bytes come from this process's encoder or were scanned (wire-scan.ts), as decoding runs users' codecs.
 // - A frame refers only to the tables of shapes and shared buffers, so any thread may decode it, later or twice.
-// - A decoded value shares no bytes with its frame. An encoded frame is valid until the next encode.
+// - A decoded value shares no bytes with its frame.
+// - `encode`, `pack` and `packWire` return bytes that the caller owns. A `Borrowed` result is in a reused buffer.
 
 import { NOT_PRIMITIVE, MAX_PRIMITIVE_BYTES, readPrimitive, writePrimitive } from '../../core/values/primitives.ts'
-import { type Packed, SHARES, type Sharing } from '../../core/platform.ts'
+import { type Borrowed, type Packed, SHARES, type Sharing } from '../../core/platform.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { isPlainText } from '../../core/values/texts.ts'
 import type { WireNames } from '../../core/values/wire-schema.ts'
@@ -21,16 +22,14 @@ import { hasMarks, TreeDecoder } from './decode-tree.ts'
 import { RecordShapes } from './record-shapes.ts'
 import type { SharedTable } from './shared-table.ts'
 import { ShortLists } from './short-lists.ts'
-import { Encoder } from './tokens.ts'
+import { Encoder, MAX_KEPT_BYTES } from './tokens.ts'
 import type { WireCodec, WireDialect } from './wire-codec.ts'
 import { WIRE, ID_BYTES, sharedIds } from './format.ts'
-import { copyBytes } from '../../core/buffers.ts'
+import { copyBytes, MAX_LOOP_COPY_BYTES, MIN_FREED_BYTES, release, sliceBytes } from '../../core/buffers.ts'
 
 const NEW_BUFFER_BYTES = 8192
 /** A scratch buffer that a large frame has grown beyond this many bytes is dropped after use. */
 const MAX_SCRATCH_BYTES = 1024 * 1024
-/** Up to this many bytes, a copy loop is faster than a call of `set`. */
-const MAX_LOOP_COPY_BYTES = 64
 /** An empty stand-in for the scratch buffer while a decode still uses it, so that a nested decode allocates its own. */
 const IN_USE = Buffer.alloc(0)
 
@@ -67,14 +66,18 @@ export class Codec {
     this.#wire = names && new names.Encoder(kinds, from, names)
   }
 
-  /** Encodes `value`. The bytes are valid until the next encode. Throws NotSendable with the offending path. */
-  encode(value: unknown, shares = false): Uint8Array {
-    const { bytes, start, end } = this.pack(value, shares)
-    return bytes.subarray(start, end)
+  /** Encodes `value` into a buffer of its own, which it fills. Throws NotSendable with the offending path. */
+  encode(value: unknown, shares = false, apart?: object[]): Uint8Array<ArrayBuffer> {
+    return copyOut(this.borrow(value, shares, apart))
   }
 
-  /** Like `encode`, but returns offsets instead of a view, which would cost a fifth of a small frame's time. */
-  pack(value: unknown, shares = false, apart?: object[]): Packed {
+  /** Like `encode`, but a large value stays in the buffer that it was written to, which saves a copy. */
+  pack(value: unknown, shares = false): Packed {
+    return toOwned(this.borrow(value, shares))
+  }
+
+  /** Like `pack`, but makes no copy. Returns offsets instead of a view, which would cost a fifth of a small frame's time. */
+  borrow(value: unknown, shares = false, apart?: object[]): Borrowed {
     if (this.#primitive(value)) return this.#packed
     if (typeof value === 'string' && isPlainText(value)) return this.#encoder.tree(value)
     return this.#encoder.tokens(
@@ -86,16 +89,16 @@ export class Codec {
    * Encodes an object. If it holds only short primitives and its key list is known, it is written straight into
    * `target` at `at`, and the end offset is returned. Any other object is returned packed. Throws NotSendable.
    */
-  packInto(value: object, target: Uint8Array, at: number): number | Packed {
-    if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value, true)
+  packInto(value: object, target: Uint8Array, at: number): number | Borrowed {
+    if (Object.getPrototypeOf(value) !== Object.prototype) return this.borrow(value, true)
     const result = this.#flat.writeOrRead(value, target, at)
     return typeof result === 'number'
       ? result
       : this.#encoder.tokens(this.#treeEncoder.encodeTree(value, result, this.sharing))
   }
 
-  /** Like `pack`, but faster. Returns undefined unless the arguments are a few small primitives and refs. */
-  packShort(list: readonly unknown[]): Packed | undefined {
+  /** Like `borrow`, but faster. Returns undefined unless the arguments are a few small primitives and refs. */
+  borrowShort(list: readonly unknown[]): Borrowed | undefined {
     return this.#short.write(list)
   }
 
@@ -114,6 +117,10 @@ export class Codec {
 
   /** Like `pack`, but in the encoding used between nodes, which has no process-local ids. Throws NotSendable. */
   packWire(value: unknown): Packed {
+    return toOwned(this.borrowWire(value))
+  }
+  /** Like `packWire`, but makes no copy. */
+  borrowWire(value: unknown): Borrowed {
     return this.#primitive(value) ? this.#packed : this.#wire!.pack(value)
   }
   /** Validates an encoded value that another node has sent as plain bytes. Throws BadFrame. */
@@ -122,14 +129,14 @@ export class Codec {
   }
   /**
    * Re-encodes a message's packed arguments for another node, unless they already are in that encoding. Creates no
-   * class instances. The result is valid until the next call.
+   * class instances.
    */
-  transcode(bytes: Uint8Array, start: number, end: number): Packed {
+  transcode(bytes: Uint8Array, start: number, end: number): Borrowed {
     if (bytes[start] === WIRE || readPrimitive(bytes, start) !== NOT_PRIMITIVE) return { bytes, start, end }
     return this.#wire!.transcode(this.#tree(this.#decoder, bytes, start, end), this.sharing)
   }
   /** Re-encodes the flat record (an object of short primitives) at `at` in the encoding used between nodes. */
-  transcodeFlat(bytes: Uint8Array, at: number): Packed {
+  transcodeFlat(bytes: Uint8Array, at: number): Borrowed {
     return this.#wire!.transcode(this.#flat.read(bytes, at))
   }
 
@@ -199,4 +206,17 @@ export class Codec {
     else for (let i = 0; i < size; i++) scratch[i] = bytes[start + i]!
     return scratch
   }
+}
+
+function toOwned(borrowed: Borrowed): Packed {
+  const { bytes, start, end, sealed = 0 } = borrowed
+  // The encoder has given up the buffer of a value of this size.
+  if (end - start > MAX_KEPT_BYTES) return { bytes, start, end, sealed }
+  return { bytes: copyOut(borrowed), start: 0, end: end - start, sealed }
+}
+
+function copyOut({ bytes, start, end }: Borrowed): Uint8Array<ArrayBuffer> {
+  const copy = sliceBytes(bytes, start, end)
+  if (copy.length >= MIN_FREED_BYTES) release(bytes)
+  return copy
 }

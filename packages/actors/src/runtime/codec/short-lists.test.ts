@@ -50,7 +50,7 @@ function treeOf(bytes: Buffer): unknown {
 
 test('the general decoder reads the same list, and estimates the same memory', () => {
   const property = fc.property(fc.array(short, { maxLength: 15, size: 'max' }), list => {
-    const bytes = copyOf(codec.packShort(list)!)
+    const bytes = copyOf(codec.borrowShort(list)!)
     const [parser, general] = [new Decoder(), new TreeDecoder(kinds, undefined, undefined)]
     expect(general.value((parser.tree(bytes, bytes.length) as unknown[])[1])).toEqual(list)
     expect(decode(bytes)).toEqual(list)
@@ -64,13 +64,13 @@ test('any other list arrives whole, whichever encoder takes it', () => {
   const item = fc.oneof({ arbitrary: short, weight: 6 }, other)
   const property = fc.property(fc.array(item, { maxLength: 17, size: 'max' }), list => {
     expect(decode(copyOf(codec.pack(list)))).toEqual(list)
-    expect(decode(copyOf(codec.packShort(list) ?? codec.pack(list)))).toEqual(list)
+    expect(decode(copyOf(codec.borrowShort(list) ?? codec.pack(list)))).toEqual(list)
   })
   fc.assert(property, RUNS)
 })
 
 test('a repeated ref, and one that cannot be packed, are left to the general encoder', () => {
   const one = ref.unpack([1, 2, 3, 4], undefined)
-  expect(codec.packShort([one, one])).toBeUndefined()
-  expect(codec.packShort([ref.unpack(Symbol('not cloneable'), undefined)])).toBeUndefined()
+  expect(codec.borrowShort([one, one])).toBeUndefined()
+  expect(codec.borrowShort([ref.unpack(Symbol('not cloneable'), undefined)])).toBeUndefined()
 })

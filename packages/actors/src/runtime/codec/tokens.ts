@@ -17,7 +17,7 @@ import type { MovedBytes } from '../../core/values/transfer.ts'
 
 const NEW_BUFFER_BYTES = 8192
 /** An encoder drops its buffer once a large value has made it larger than this. */
-const MAX_KEPT_BYTES = 1024 * 1024
+export const MAX_KEPT_BYTES = 1024 * 1024
 /** The msgpack bytes of `[MARKED, …`, which wrap a tree to tell the decoder that it contains marks (marks.ts). */
 const MARKED_PREFIX = [FIX_ARRAY | 2, 0xa2, MARKED.charCodeAt(0), MARKED.charCodeAt(1)]
 /**

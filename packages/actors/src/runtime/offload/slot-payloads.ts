@@ -5,14 +5,8 @@
 // - A value arrives as it would through a port.
 // - Nothing is written beyond the slot's blocks, and what is read shares no memory with the ring.
 import type { Attached } from '../../core/offload/attachments.ts'
-import {
-  copyOfRange,
-  type Job,
-  type JobOutcome,
-  MAX_LOOP_COPY_BYTES,
-  type PackedBytes,
-} from '../../core/offload/job.ts'
-import { copyBytes } from '../../core/buffers.ts'
+import type { Job, JobOutcome, PackedBytes } from '../../core/offload/job.ts'
+import { copyBytes, MAX_LOOP_COPY_BYTES, sliceBytes } from '../../core/buffers.ts'
 import { readPrimitive, skipPrimitive, writePrimitive } from '../../core/values/primitives.ts'
 import type { BareBytes } from '../../core/values/transfer.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
@@ -164,7 +158,7 @@ export class SlotPayloads {
     return parts
   }
   #readLongPart(type: number, start: number, end: number): unknown {
-    if (type === BYTES) return copyOfRange(this.#bytes, start, end)
+    if (type === BYTES) return sliceBytes(this.#bytes, start, end)
     const text = this.#text.toString(type === UTF16 ? 'utf16le' : 'latin1', start, end)
     return type === BIGINT ? BigInt(text) : text
   }
