@@ -24,7 +24,8 @@ import { identify } from '../actors/keys.ts'
 
 export class Checkpoints {
   readonly #core: FailoverThread
-  readonly #writer: RecordWriter
+  /** Unset while a record is being written, as a getter or a codec in it may spawn an actor, which needs a record too. */
+  #idleWriter: RecordWriter | undefined = undefined
   /**
    * By behavior: the handle of the stored record that names its module. Wrapped behaviors embed that in each actor's
    * spawn record instead.
@@ -36,7 +37,16 @@ export class Checkpoints {
 
   constructor(core: FailoverThread) {
     this.#core = core
-    this.#writer = new RecordWriter(core)
+  }
+
+  #takeWriter(): RecordWriter {
+    const writer = this.#idleWriter ?? new RecordWriter(this.#core)
+    this.#idleWriter = undefined
+    return writer
+  }
+  #returnWriter(writer: RecordWriter): void {
+    writer.shrink()
+    this.#idleWriter = writer
   }
 
   // ── spawn records ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -47,13 +57,14 @@ export class Checkpoints {
   placed(cell: Cell, move?: PendingMove): void {
     const { vault } = this.#core.platform
     if (vault === undefined || !canBeRevived(cell)) return
-    const sourceRecord = this.#sourceOf(cell)
-    const end = sourceRecord < 0 ? -1 : this.#writer.birth(cell, sourceRecord, move)
+    const writer = this.#takeWriter()
+    const sourceRecord = this.#sourceOf(cell, writer)
+    const end = sourceRecord < 0 ? -1 : writer.birth(cell, sourceRecord, move)
     // The address may know a newer protocol than the code that runs here, as after a rollback.
     const { home, birth, serial } = cell.address
     const actor = { home, birth, serial, protocol: cell.loaded!.protocol }
-    const record = end < 0 ? 0 : vault.put(cell.record, 'birth', actor, this.#writer.bytes, 0, end, this.#writer.pins)
-    this.#writer.shrink()
+    const record = end < 0 ? 0 : vault.put(cell.record, 'birth', actor, writer.bytes, 0, end, writer.pins)
+    this.#returnWriter(writer)
     if (record === 0) this.#onVaultFull(cell)
     else cell.record = record
   }
@@ -61,13 +72,13 @@ export class Checkpoints {
    * Returns the handle of the stored record that names the behavior's module; 0 if that must be embedded in the actor's
    * record; -1 if the checkpoint store is full.
    */
-  #sourceOf({ address, loaded }: Cell): number {
+  #sourceOf({ address, loaded }: Cell, writer: RecordWriter): number {
     const from = loaded!.behavior[source]
     if ('inner' in from) return 0
     const known = this.#sources.get(loaded!)
     if (known !== undefined) return known
-    const end = this.#writer.source(from)
-    const record = this.#core.platform.vault!.put(0, 'source', address, this.#writer.bytes, 0, end)
+    const end = writer.source(from)
+    const record = this.#core.platform.vault!.put(0, 'source', address, writer.bytes, 0, end)
     if (record === 0) return -1
     this.#sources.set(loaded!, record)
     return record
@@ -136,9 +147,10 @@ export class Checkpoints {
     this.#keyRecords.set(host, records)
     const known = records.get(key) ?? 0
     if (value === undefined) return records.delete(key) ? vault.drop(known) : undefined
-    const end = this.#writer.key(key, value)
-    const record = vault.put(known, 'key', host.address, this.#writer.bytes, 0, end, this.#writer.pins)
-    this.#writer.shrink()
+    const writer = this.#takeWriter()
+    const end = writer.key(key, value)
+    const record = vault.put(known, 'key', host.address, writer.bytes, 0, end, writer.pins)
+    this.#returnWriter(writer)
     if (record === 0) this.#onVaultFull(host)
     else records.set(key, record)
   }
@@ -245,7 +257,7 @@ export class Checkpoints {
   }
   #save(checkpoint: Checkpoint): TroupeError | undefined {
     const { cell } = checkpoint
-    const writer = this.#writer
+    const writer = this.#takeWriter()
     checkpoint.overdue = false
     try {
       const end = writer.state(cell, checkpoint, refuse)
@@ -257,7 +269,7 @@ export class Checkpoints {
     } catch (error) {
       return error as TroupeError
     } finally {
-      writer.shrink()
+      this.#returnWriter(writer)
     }
   }
 
