@@ -168,6 +168,7 @@ function project(
     env: {
       ...Object.fromEntries(Object.entries(mode.counts ?? {}).filter(([name]) => !(name in process.env))),
       NODE_OPTIONS: conditions.map(condition => `--conditions=${condition}`).join(' '), // for processes that tests start
+      ...(include.every(isDefault) && { TROUPE_CHECKED_CODEC: '1' }), // slow and long tests run the ordinary codec
     },
     hookTimeout: 180_000,
     expect: { poll: { timeout: 30_000 } }, // the default of one second is nothing on a busy machine

@@ -16,7 +16,7 @@ import { systemSerializers } from '../../src/core/thread/serializers.ts'
 import type { Offloading } from '../../src/core/offload/queue.ts'
 import { defaultLimits, type FrameCodec, type Symbols } from '../../src/core/platform.ts'
 import type { ThreadPlatform } from '../../src/core/thread/platform.ts'
-import { Codec } from '../../src/runtime/codec/codec.ts'
+import { CheckedCodec } from '../../src/runtime/codec/checked-codec.ts'
 import { SharedTable } from '../../src/runtime/codec/shared-table.ts'
 import { SimSymbols } from '../../src/testing/simulation/symbols.ts'
 import { Collection } from './simulation-collection.ts'
@@ -116,7 +116,7 @@ export class ExploredThread implements ThreadPlatform {
     this.threads = threads
     this.lanes = Array.from({ length: threads }, () => [])
     this.core = new ExploredCore(this, defaultLimits)
-    this.codec = new Codec(new SharedTable(world.shapes.memory), systemSerializers, this.core)
+    this.codec = new CheckedCodec(new SharedTable(world.shapes.memory), systemSerializers, this.core)
   }
 
   // ── steps ───────────────────────────────────────────────────────────────────────────────────────────────────

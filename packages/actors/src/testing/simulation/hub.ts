@@ -10,7 +10,7 @@ import { RemoteLanes } from '../../runtime/lanes/remote-lanes.ts'
 import { RemoteFlags } from '../../runtime/paths/remote-flags.ts'
 import { PathMemory } from '../../runtime/paths/memory.ts'
 import { wireNames } from '../../runtime/codec/wire-tables.ts'
-import { Codec } from '../../runtime/codec/codec.ts'
+import { CheckedCodec } from '../../runtime/codec/checked-codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
@@ -63,7 +63,7 @@ export class SimHub implements HubLanes, Stepper {
     const places = new ThreadIds({ id: node!.id, places: texts })
     const now = (): number => world.threads[0]!.now()
     const names = wireNames(places, protocols, now)
-    const codec = new Codec(new SharedTable(shapes.memory), systemSerializers, undefined, names)
+    const codec = new CheckedCodec(new SharedTable(shapes.memory), systemSerializers, undefined, names)
     this.hub = new Hub({
       lanes: this,
       places,

@@ -12,7 +12,7 @@ import { perform } from '../../core/offload/job.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
 import type { JobClient, Offloading, Submission } from '../../core/offload/queue.ts'
 import { offloadedResources, type Resources } from '../../core/resources.ts'
-import { Codec } from '../../runtime/codec/codec.ts'
+import { CheckedCodec } from '../../runtime/codec/checked-codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
 
 const runningResources = new AsyncLocalStorage<Resources>()
@@ -36,7 +36,7 @@ export class OffloadingInPlace implements Offloading {
   width = 4
   readonly lookahead = 0
   readonly post: ThreadPost = new PostInPlace()
-  readonly codec = new Codec(SharedTable.create({ entries: 256, units: 2 ** 12 }), [attachmentSerializer])
+  readonly codec = new CheckedCodec(SharedTable.create({ entries: 256, units: 2 ** 12 }), [attachmentSerializer])
   readonly #pause: () => Promise<void>
 
   constructor(pause: () => Promise<void>) {

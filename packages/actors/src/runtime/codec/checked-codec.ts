@@ -1,0 +1,71 @@
+// The codec of simulations and tests, with which a borrowed result fails if it is used after another encoding. With the
+// ordinary codec, such a result silently holds the later value, and only if both were written to the same buffer.
+//
+// Invariant: at most one borrowed result is valid on a thread, as all its codecs write into msgpackr's one buffer.
+import type { Borrowed } from '../../core/platform.ts'
+import { Codec } from './codec.ts'
+import { MAX_KEPT_BYTES } from './tokens.ts'
+
+/** A byte that starts no msgpack value, so a range that is filled with it cannot be decoded. */
+const POISON = 0xc1
+
+export class CheckedCodec extends Codec {
+  override borrow(value: unknown, shares?: boolean, apart?: object[]): Borrowed {
+    return lend(super.borrow(value, shares, apart))
+  }
+  override borrowWire(value: unknown): Borrowed {
+    return lend(super.borrowWire(value))
+  }
+  override borrowShort(list: readonly unknown[]): Borrowed | undefined {
+    const short = super.borrowShort(list)
+    return short && lend(short)
+  }
+  override packInto(value: object, target: Uint8Array, at: number): number | Borrowed {
+    const result = super.packInto(value, target, at)
+    if (typeof result !== 'number') return lend(result)
+    current?.expire()
+    return result
+  }
+  override transcode(bytes: Uint8Array, start: number, end: number): Borrowed {
+    return lend(super.transcode(bytes, start, end))
+  }
+  override transcodeFlat(bytes: Uint8Array, at: number): Borrowed {
+    return lend(super.transcodeFlat(bytes, at))
+  }
+}
+
+/** A borrowed result. Once it has expired, reading `bytes` throws, and a view that was taken earlier holds POISON. */
+class Loan implements Borrowed {
+  readonly start: number
+  readonly end: number
+  readonly sealed: number
+  #bytes: Uint8Array | undefined
+  /** A large value is not copied, because its buffer is not reused and the borrower may claim it. */
+  readonly #isCopy: boolean
+
+  constructor({ bytes, start, end, sealed = 0 }: Borrowed) {
+    this.#isCopy = end - start <= MAX_KEPT_BYTES
+    this.#bytes = this.#isCopy ? Buffer.from(bytes.subarray(start, end)) : bytes
+    this.start = this.#isCopy ? 0 : start
+    this.end = this.start + end - start
+    this.sealed = sealed
+  }
+
+  get bytes(): Uint8Array {
+    if (this.#bytes === undefined) throw new Error('borrowed bytes were used after another value was encoded')
+    return this.#bytes
+  }
+
+  expire(): void {
+    if (this.#isCopy) this.#bytes?.fill(POISON)
+    this.#bytes = undefined
+  }
+}
+
+let current: Loan | undefined = undefined
+
+function lend(borrowed: Borrowed): Loan {
+  const loan = new Loan(borrowed)
+  current?.expire()
+  return (current = loan)
+}
