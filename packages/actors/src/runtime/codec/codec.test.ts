@@ -272,3 +272,7 @@ describe('kinds', () => {
     expect(() => one.decode(renamed, 0, renamed.length, undefined)).toThrow(/codec-test\/gone/)
   })
 })
+
+test.for([2 ** 31, 2 ** 32 + 100])('refuses %i bytes, as the length of a frame would wrap around', length => {
+  expect(() => new Codec(roomy(), []).encode([new Uint8Array(length)])).toThrow(NotSendable)
+})

@@ -13,6 +13,7 @@ import { ARRAY_16, FIX_ARRAY, FIX_MAP, leafEnd, MAP_16, uint16, uint32, ID_BASE 
 import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
 import { MARKED } from './marks.ts'
 import { allocate, temporary } from '../../core/buffers.ts'
+import { NotSendable } from '../../core/errors.ts'
 import type { MovedBytes } from '../../core/values/transfer.ts'
 
 const NEW_BUFFER_BYTES = 8192
@@ -29,6 +30,8 @@ const MODE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE | RESERVE_START_SPACE | PREFI
 const MARGIN_BYTES = 4096
 /** An estimate of a token's size. If it is too low, msgpackr grows the buffer. */
 const TOKEN_BYTES = 16
+/** A frame's length is a signed 32-bit word. The rest of 2 GiB is room for its header. */
+const MAX_ENCODED_BYTES = 2 ** 31 - 2 ** 20
 
 export class Tokens {
   /**
@@ -121,6 +124,7 @@ export class Encoder {
   }
 
   tokens({ list, headers, isMarked, binaryBytes, moved, shared }: Tokens): Packed {
+    checkSize(binaryBytes)
     if (shared !== undefined) for (const number of [...shared, shared.size]) list.push(ID_BASE + number)
     if (binaryBytes > MAX_KEPT_BYTES) this.#reserve(binaryBytes, list.length)
     const packed = this.tree(list)
@@ -146,6 +150,7 @@ export class Encoder {
     const bytes = packr.pack(tree, MODE)
     if (bytes.length > MAX_KEPT_BYTES) {
       packr.useBuffer(Buffer.allocUnsafeSlow(NEW_BUFFER_BYTES))
+      checkSize(bytes.end - bytes.start)
       // Bytes before the start would belong to another user of msgpackr, whose encoders all share one buffer.
       if (bytes.start === 0) temporary(bytes)
     }
@@ -155,6 +160,11 @@ export class Encoder {
     packed.end = bytes.end
     return packed
   }
+}
+
+function checkSize(bytes: number): void {
+  if (bytes <= MAX_ENCODED_BYTES) return
+  throw new NotSendable('', `${bytes} bytes long`, { advice: 'split it into values below 2 GiB, or use `shared`' })
 }
 
 function createPackr(useRecords: boolean): Msgpackr {

@@ -43,7 +43,7 @@ export class Scratch extends Encoded {
     this.isInUse = true
     try {
       const packed =
-        typeof value === 'object' && value !== null ? codec.packInto(value, this.#own, 0) : codec.pack(value, true)
+        typeof value === 'object' && value !== null ? codec.packInto(value, this.#own, 0) : codec.borrow(value, true)
       if (typeof packed === 'number') this.#set(FLAT, this.#own, 0, packed)
       else this.#set(entries.gave ? PACKED_WITH_ENDS : PACKED, packed.bytes, packed.start, packed.end)
     } catch (error) {
