@@ -54,3 +54,20 @@ test('a loop with prefetch reads on when the home moves to a node of the previou
   for (const value of [2, 3, 4]) expect(await c.do('readAhead')).toBe(value)
   for (const { stderr } of cluster.members) expect(stderr).toBe('')
 })
+
+test('the receiver of a producer is known as such on arrival, whichever release has made or passed it', async ({
+  skip,
+}) => {
+  const why = await missing()
+  if (why !== undefined) skip(why)
+  const cluster = new MixedCluster()
+  onTestFinished(() => cluster.end())
+  const earlier = await checkOut(join(cluster.folder, 'old'), PREVIOUS)
+  for (const [name, release] of Object.entries({ new: programs, old: earlier, new2: programs, old2: earlier }))
+    await (await cluster.start(name, release, undefined, 0)).do('loadChannels')
+  for (const journey of ['new old', 'new old new2', 'new old old2', 'old new', 'old new old2', 'old new new2']) {
+    const [maker, ...route] = journey.split(' ')
+    expect(await cluster.member(maker!).do('cancelAlong', route), journey).toBe('stopped')
+  }
+  for (const { stderr } of cluster.members) expect(stderr).toBe('')
+})

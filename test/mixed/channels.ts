@@ -1,7 +1,18 @@
 // An actor with a channel of its own, and a program that sends to it from another node.
 //
 // Invariant: the last release loads this file too, so it imports only what that release has.
-import { after, behavior, type Channel, node, select, type Sender, type System } from '@troupe/actors'
+import {
+  after,
+  behavior,
+  type Channel,
+  goroutine,
+  node,
+  type Produced,
+  type Ref,
+  select,
+  type Sender,
+  type System,
+} from '@troupe/actors'
 
 const CAPACITY = 4
 const WAIT_MS = 300
@@ -59,8 +70,32 @@ export const offerByActor = async (system: System, values: number[]): Promise<un
 export const readInbox = async (system: System): Promise<unknown> => await (await find(system)).ask.read()
 
 let values: AsyncIterator<number> | undefined
-/** Takes the inbox's next value, in one loop with `prefetch`. Only this release can call it. */
+/** Takes the inbox's next value, in one loop with `prefetch`. */
 export async function readAhead(system: System): Promise<unknown> {
   values ??= (await (await find(system)).ask.receiver()).values({ prefetch: 2 })[Symbol.asyncIterator]()
   return (await values.next()).value
+}
+
+const count = goroutine(import.meta, 'mixed.count', async (_ctx, out: Sender<number>) => {
+  for (let next = 0; ; next++) await out.send(next)
+})
+interface Canceller {
+  cancel(values: Produced<number>, next: Ref<Canceller>[]): string
+}
+const canceller = behavior(import.meta, {
+  name: 'mixed.canceller',
+  state: () => ({}),
+  handlers: {
+    /** Passes the end on, or cancels it on arrival: no status from the home can have come yet. */
+    async cancel(_ctx, values: Produced<number>, [next, ...rest]: Ref<Canceller>[]): Promise<string> {
+      if (next !== undefined) return await next.ask.cancel(values, rest)
+      await values.cancel()
+      return await values.receive().then(() => 'goes on', codeOf)
+    },
+  },
+})
+/** Sends the receiver of a new producer along the nodes of `route`. Returns what the last one gets after its cancel. */
+export async function cancelAlong(system: System, route: readonly string[]): Promise<string> {
+  const [first, ...rest] = await Promise.all(route.map(name => system.spawn(canceller, undefined, { on: node(name) })))
+  return await first!.ask.cancel(system.produce(count), rest)
 }

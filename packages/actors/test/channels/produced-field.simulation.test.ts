@@ -1,6 +1,7 @@
-// A channel of `produce` is known by its epoch, as 0.7.0 expects, or by a field of its ends, which a later release writes.
+// A channel of `produce` is known by a field of its ends, or by its epoch if a node of 0.8.0 has made it.
 import { expect, test } from 'vitest'
 import { End } from '../../src/core/channels/ends.ts'
+import { PRODUCED_EPOCH } from '../../src/core/frames/channel-frame.ts'
 import { behavior, goroutine, node, type Receiver, type Ref, type Sender } from '../../src/index.ts'
 import { simulateNodes } from '../../src/testing/index.ts'
 
@@ -8,7 +9,7 @@ const chanOf = (end: Receiver<number>) => End.chanOf(end as unknown as End)
 const entryOf = (end: Receiver<number>) => chanOf(end).core.channels.entries.get(chanOf(end).key!)!
 const marksOf = (end: Receiver<number>): boolean[] => [
   chanOf(end).stream?.isProduced === true,
-  entryOf(end).hasProducedField,
+  entryOf(end).epoch >= PRODUCED_EPOCH,
 ]
 
 const writeOne = goroutine(import.meta, 'write one', (_ctx, out: Sender<number>) => out.send(1))
@@ -22,7 +23,7 @@ const relay = behavior(import.meta, {
   },
 })
 
-test('an end is sent with the field only if it has come with it, and either form marks its channel', () =>
+test('a channel of produce is known on arrival without a special epoch, and also by the epoch that 0.8.0 gives it', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -34,8 +35,8 @@ test('an end is sent with the field only if it has come with it, and either form
 
       const { receiver } = a.channel<number>()
       expect(await b.ask.marksAt(c, receiver)).toEqual([false, false])
-      entryOf(receiver).hasProducedField = true
-      expect(await b.ask.marksAt(c, receiver)).toEqual([true, true])
+      entryOf(receiver).epoch = PRODUCED_EPOCH
+      expect((await b.ask.marksAt(c, receiver))[0]).toBe(true)
     },
     { nodes: 3 },
   ))

@@ -15,8 +15,6 @@ import {
   ENDS,
   serialHigh,
   serialOf,
-  NOTICE,
-  writeOldForm,
 } from '../frames/channel-frame.ts'
 import { NotSendable, packError, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
@@ -269,7 +267,6 @@ export class Outbound extends ScratchFrame {
     words[5] = message.seq
     words[6] = message.life
     words[7] = message.ticket
-    if (message.op >= NOTICE) writeOldForm(words, message)
     let flags = this.#ends ? ENDS : 0
     if (message.claimAt >= 0) {
       flags |= CLAIM
