@@ -1,29 +1,28 @@
-// The last release is an oracle: whatever passes on it must pass on this working tree. `.ci/long oracle` runs this.
+// The last release is an oracle: its examples, benchmarks and workloads must pass on this working tree, too.
+// `.ci/long oracle` runs this.
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root, run } from '../harness/run.ts'
 import { PREVIOUS } from '../mixed/releases.ts'
-import { CHANGED_RULES } from './changed-rules.ts'
 import { compare, type Verdict } from './compare.ts'
 import { type Outcome, PARTS } from './parts.ts'
 import { createWorkspace } from './workspaces.ts'
 
-const USUAL_PARTS = ['examples', 'benchmarks', 'workloads', 'tests']
 const SHOWN_LINES = 3
 const USAGE = `node test/oracle/main.ts [--release COMMIT] [--candidate COMMIT] [PART[:PATTERN] …]
 
   --release COMMIT     has the programs, and says what must pass (the last release)
   --candidate COMMIT   must pass it too (this working tree)
-  PART                 ${USUAL_PARTS.join(', ')}; or slow-tests, which runs only if you name it
-  PATTERN              selects programs by their names, as in workloads:^pool or tests:lock|paxos`
+  PART                 ${Object.keys(PARTS).join(', ')} (all)
+  PATTERN              selects programs by their names, as in workloads:^pool`
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { release: { type: 'string', default: PREVIOUS }, candidate: { type: 'string' }, help: { type: 'boolean' } },
 })
-const chosen = (positionals.length === 0 ? USUAL_PARTS : positionals).map(text => {
+const chosen = (positionals.length === 0 ? Object.keys(PARTS) : positionals).map(text => {
   const [name = '', ...pattern] = text.split(':')
   return { name, part: PARTS[name]!, pattern: new RegExp(pattern.join(':')) }
 })
@@ -42,15 +41,11 @@ try {
     const startedAt = performance.now()
     const programs = (await part.list(onCandidate)).filter(program => pattern.test(program)).toSorted()
     if (programs.length === 0) throw new Error(`no program of the part '${name}' matches ${pattern}`)
-    const verdict = await compare(
-      programs,
-      {
-        candidate: some => part.run(onCandidate, some),
-        release: async some =>
-          part.run(await (onRelease ??= createWorkspace(join(folder, 'release'), release, release)), some),
-      },
-      CHANGED_RULES[release] ?? [],
-    )
+    const verdict = await compare(programs, {
+      candidate: some => part.run(onCandidate, some),
+      release: async some =>
+        part.run(await (onRelease ??= createWorkspace(join(folder, 'release'), release, release)), some),
+    })
     report(name, verdict, (performance.now() - startedAt) / 1_000)
     // If most checks pass on neither side, the set-up is broken, and proves nothing.
     if (verdict.regressions.length > 0 || verdict.unanswered.length > verdict.passed) process.exitCode = 1
@@ -59,13 +54,13 @@ try {
   rmSync(folder, { recursive: true, force: true })
 }
 
-function report(part: string, { passed, regressions, flaky, unanswered, changed }: Verdict, seconds: number): void {
+function report(part: string, { passed, regressions, flaky, unanswered }: Verdict, seconds: number): void {
   const counts = `${passed} pass, ${regressions.length} pass only on the release, ${unanswered.length} on neither side`
-  console.log(`\n${part}: ${counts}, ${changed.length} have a changed rule (${seconds.toFixed(0)} s)`)
-  const show = (mark: string, { name, failure = '' }: Outcome): void =>
+  console.log(`\n${part}: ${counts} (${seconds.toFixed(0)} s)`)
+  const show = (mark: string, { program, failure = '' }: Outcome): void =>
     console.log(
       [
-        `  ${mark} ${name}`,
+        `  ${mark} ${program}`,
         ...failure
           .split('\n')
           .filter(line => !/^\s+at /.test(line))

@@ -24,7 +24,7 @@ export async function createWorkspace(folder: string, programs: string, packages
 
   await extract(workspace, programs)
   for (const path of OF_THIS_TREE) cpSync(join(root, path), join(workspace, path), { recursive: true })
-  // Without its manifest, a folder in packages/ is no package, and its tests find the installed one by its name.
+  // Without its manifest, a folder in packages/ is no package, and imports find the installed one by its name.
   for (const manifest of globSync('packages/*/package.json', { cwd: workspace })) rmSync(join(workspace, manifest))
   linkDependencies(workspace)
   // The benchmarks of whole programs take the installed files as their input.
