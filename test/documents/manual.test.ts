@@ -96,9 +96,7 @@ test.each(guides)('%s is short enough to be read to its end', file => {
   expect(read(file).match(/\S+/g)!.length).toBeLessThanOrEqual(MAX_GUIDE_WORDS)
 })
 
-test('only the pages about upgrades and the changelog speak of earlier versions', () => {
-  const manual = pages.filter(file =>
-    /^(README|docs\/(?!reference\/(compatibility|older-upgrades|benchmarks)))/.test(file),
-  )
-  expect(manual.filter(file => /\brelease \d|\s0\.[1-3]\.0\b/i.test(read(file)))).toEqual([])
+test('only the page about upgrades and the changelog speak of earlier versions', () => {
+  const manual = pages.filter(file => /^(README|docs\/(?!reference\/(compatibility|benchmarks)))/.test(file))
+  expect(manual.filter(file => /\brelease \d|\s0\.[1-7]\.0\b/i.test(read(file)))).toEqual([])
 })
