@@ -12,11 +12,15 @@ const released = JSON.parse(readFileSync(new URL('released.json', import.meta.ur
 /** A renamed field is missing from every run. A message that depends on timing may be missing from one. */
 const MAX_RUNS = 3
 /** What the last release sends only for still older ones, and does not read itself. Empty this at each release. */
-const DROPPED_FIELDS: string[] = []
+const DROPPED_FIELDS: string[] = ['takesLog', 'takesPieces']
+/** The calls that the last release takes only from still older ones. Empty this at each release, too. */
+const DROPPED_CALLS: string[] = ['settleChannels']
 
 test('calls between threads, and classes with an encoding of their own, keep their numbers', () => {
   const { calls, kinds } = tables()
-  expect(calls.slice(0, released.calls.length)).toEqual(released.calls)
+  expect(calls.slice(0, released.calls.length)).toEqual(
+    released.calls.map(name => (DROPPED_CALLS.includes(name) ? '-' : name)),
+  )
   expect(kinds.slice(0, released.kinds.length)).toEqual(released.kinds)
 })
 

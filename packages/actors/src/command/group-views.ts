@@ -1,11 +1,11 @@
 // The commands that show what paxos, ring and lock host: `groups`, `shards` and `locks`.
 //
 // Invariant: each table has the names that its action takes: a group and a node, or a server, a lock and a token.
-import { InspectError, type LockRow, type ReplicasView, type ShardedGroupRow, type ShardRow } from '../inspect/api.ts'
+import type { LockRow, ShardedGroupRow, ShardRow } from '../inspect/api.ts'
 import { count, duration } from '../inspect/format.ts'
 import { styled } from './cell.ts'
 import { figureColumn, optional, textColumn } from './columns.ts'
-import type { Command, Invocation } from './command.ts'
+import type { Command } from './command.ts'
 import { drawRest, LIST_OPTIONS, listQuery } from './lists.ts'
 import type { Screen } from './screen.ts'
 
@@ -18,7 +18,10 @@ export const groups: Command = {
   options: LIST_OPTIONS,
   async run(call) {
     const query = listQuery(call)
-    const [view, { safety }] = await Promise.all([call.inspector().view('groups', query), replicasOf(call)])
+    const [view, { safety }] = await Promise.all([
+      call.inspector().view('groups', query),
+      call.inspector().view('replicas'),
+    ])
     const rows = view.groups.flatMap(group =>
       group.replicas.map((replica, at) => ({ ...replica, of: at === 0 ? group : null })),
     )
@@ -46,16 +49,6 @@ export const groups: Command = {
       })
     })
   },
-}
-
-/** Takes the view `replicas`, which a dashboard of 0.6.0 or earlier does not have. */
-export async function replicasOf(call: Invocation): Promise<Pick<ReplicasView, 'safety' | 'shardedGroups'>> {
-  try {
-    return await call.inspector().view('replicas')
-  } catch (error) {
-    if (error instanceof InspectError && error.code === 'not-found') return { safety: null, shardedGroups: [] }
-    throw error
-  }
 }
 
 export const shards: Command = {

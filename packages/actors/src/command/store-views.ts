@@ -16,7 +16,6 @@ import { count, duration, labelOf, relative, timeOfStep } from '../inspect/forma
 import { type Cell, type Style, styled } from './cell.ts'
 import { type Column, figureColumn, noteColumn, optional, textColumn } from './columns.ts'
 import { type Command, CommandError, defined, EXIT, type ExitCode, type Invocation } from './command.ts'
-import { replicasOf } from './group-views.ts'
 import { drawNext, FILTER_OPTIONS, filterOf, PAGE_OPTIONS, pageQuery } from './lists.ts'
 import type { Screen } from './screen.ts'
 import { KEY_OPTION, targetOf } from './target.ts'
@@ -73,7 +72,10 @@ export const keys: Command = {
     const [group] = call.args
     if (group === undefined) {
       if (call.text('where') !== undefined) throw new CommandError(EXIT.usage, 'name the group that is to be searched')
-      const [stored, { shardedGroups }] = await Promise.all([call.inspector().view('stored'), replicasOf(call)])
+      const [stored, { shardedGroups }] = await Promise.all([
+        call.inspector().view('stored'),
+        call.inspector().view('replicas'),
+      ])
       const all = { ...stored, replicatedGroups: shardedGroups }
       return call.output.view(all, screen => {
         drawStore(screen, stored)
@@ -81,7 +83,7 @@ export const keys: Command = {
       })
     }
     const page = { group, ...pageQuery(call) }
-    const { shardedGroups } = await replicasOf(call)
+    const { shardedGroups } = await call.inspector().view('replicas')
     if (shardedGroups.includes(group)) return await showReplicatedKeys(call, page)
     const view = await call.inspector().view('keys', { ...page, ...filterOf(call) })
     if (view.keys.length === 0) await checkGroup(call, group, shardedGroups)

@@ -27,7 +27,7 @@ test('a node that has left is not missing, and one that has started again counts
 })
 
 test('a node is shown with a version of the packages, and not with the number of its protocol', () => {
-  expect([0, 9, 10, 11, 12, 13, 14, 15].map(troupeVersion)).toEqual([
+  expect([0, 9, 10, 11, 12, 13, 14, 15, 16].map(troupeVersion)).toEqual([
     '',
     '0.2.0/0.3.0',
     '0.4.0',
@@ -35,6 +35,7 @@ test('a node is shown with a version of the packages, and not with the number of
     '0.6.0',
     '0.7.0',
     '0.8.0',
-    '>0.8.0',
+    '0.9.0',
+    '>0.9.0',
   ])
 })

@@ -15,9 +15,6 @@ import { type WakeNote, wakeNoteOf } from './storage/wake-notes.ts'
 /** A backup's request for a group's state. `to` is the backup's node, or undefined outside a cluster. */
 export interface CopyRequest {
   readonly to: string | undefined
-  /** Always true. A replica of 0.7.0 sends its log (`CopiedLog`), or pieces, only with these. */
-  readonly takesLog: true
-  readonly takesPieces: true
 }
 /** The backup of a group whose state cannot be stored or has diverged: its log. `seat` is the replica's spec. */
 export interface CopiedLog {
@@ -63,7 +60,7 @@ export async function fetchCopy(
   onPiece: () => void,
 ): Promise<Copy | undefined> {
   const { ask, tell } = replica as unknown as Ref<{ status(request: CopyRequest | PieceRequest): unknown }>
-  const reply = (await ask.status({ to: environmentOf(by).node, takesLog: true, takesPieces: true })) as CopyReply
+  const reply = (await ask.status({ to: environmentOf(by).node })) as CopyReply
   if (typeof reply !== 'string') return reply
   const assembly = new Assembly(reply)
   for (let requests = [assembly.next]; assembly.result === undefined;) {

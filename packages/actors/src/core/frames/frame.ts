@@ -266,8 +266,5 @@ export class Parcels {
   }
 }
 
-/**
- * The epoch word of a FORWARDED notice (move-frame.ts) whose thread word names the thread that got the message. Release
- * 8 never sets it.
- */
+/** The epoch word of a FORWARDED notice (move-frame.ts) whose thread word names the thread that got the message. */
 export const NAMES_DESTINATION = 1

@@ -23,13 +23,10 @@ test('only the previous release is admitted', () => {
 
 test('no source tests a feature that every admitted node has', () => {
   const sources = globSync('{packages,apps}/*/src/**/*.ts', { cwd: root }).filter(path => !path.endsWith('.test.ts'))
-  const tested = sources.flatMap(path =>
-    Array.from(read(path).matchAll(/\b(?:supports|allSupport)\([^']*?, '(\w+)'\)/g), ([, feature]) => ({
-      path,
-      feature,
-    })),
-  )
-  expect(tested).not.toEqual([])
+  const featuresIn = (text: string): string[] =>
+    Array.from(text.matchAll(/\bsupports\([^']*?, '(\w+)'\)/g), ([, feature]) => feature!)
+  expect(featuresIn("supports(nodes.releaseOf(thread), 'sample')")).toEqual(['sample'])
+  const tested = sources.flatMap(path => featuresIn(read(path)).map(feature => ({ path, feature })))
   expect(tested.filter(({ feature }) => supports(RELEASE.oldest.number, feature as never))).toEqual([])
 })
 
@@ -39,6 +36,7 @@ test.each([
   [9, '0.7.0'],
   [12, '0.7.0'],
   [13, '0.8.0'],
+  [14, '0.9.0'],
 ])('a node of protocol %i is upgraded to %s next', (release, version) => {
   expect(nextVersionFor(release)).toBe(version)
 })

@@ -14,6 +14,9 @@ import { storeCalls } from './calls/store-calls.ts'
 import { supervisionCalls } from './calls/supervision-calls.ts'
 import { threadCalls } from './calls/thread-calls.ts'
 
+/** Holds the number of a call that no admitted release makes. */
+const UNUSED = ''
+
 // oxfmt-ignore
 const NAMES = [
   'spawn', 'go', 'knows', 'sourceOf', 'claim', 'claimed', 'release', 'nameMoved', 'namePassed', 'find', 'bereft',
@@ -24,14 +27,14 @@ const NAMES = [
   'allPresent', 'hasWork', 'stopIfIdle', 'openAsks', 'flushKey', 'balance', 'vouch', 'vouched', 'hubNotice',
   'sendBarrier', 'barrier', 'reportNames', 'sourceIndex', 'hasEnded', 'identifyStore', 'closeStore', 'logOnce',
   'acquireSlots', 'releaseSlots', 'runProgress', 'lostBefore', 'checkEndedNodes', 'forgotNodes', 'serialsUsed',
-  'runPatience', 'queryIndex', 'runOutcomes', 'leaveChannels', 'takeChannel', 'settleChannels', 'findChannel',
+  'runPatience', 'queryIndex', 'runOutcomes', 'leaveChannels', 'takeChannel', UNUSED, 'findChannel',
   'adoptGoroutine', 'followAsk', 'cancelAsk', 'followGoroutine', 'backlog',
   'supervise', 'markUnfinished', 'askToEnd', 'channelSides',
   'leftBehind', 'lostTree', 'usedChannels', 'drainChannels',
   'moveKeys', 'keyBatch', 'bypass', 'movedKeys',
   'stageInputs', 'stageAtWork', 'stageStalled', 'endService',
 ] as const
-export type CallName = (typeof NAMES)[number]
+export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES
 
 export const calls: Readonly<Record<CallName, CoreCall>> = {
@@ -48,4 +51,6 @@ export const calls: Readonly<Record<CallName, CoreCall>> = {
   ...threadCalls,
 }
 /** The argument schema of each call, by call number. Undefined for a call that other nodes may not make. */
-export const callSchemas: readonly (CallSchema | undefined)[] = NAMES.map(name => calls[name].schema)
+export const callSchemas: readonly (CallSchema | undefined)[] = NAMES.map(name =>
+  name === UNUSED ? undefined : calls[name].schema,
+)

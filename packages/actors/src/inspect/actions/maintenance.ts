@@ -2,7 +2,6 @@
 //
 // Invariant: the work goes to the node that has imported the most hosts, so the dashboard's own node needs none. That
 // node refuses if it lacks one (system/cluster/maintenance.ts).
-import { supports } from '../../core/peers/release.ts'
 import { describeUnanswered, type Done, InspectError, type Inspector, type ReplicasMoved } from '../api.ts'
 import type { Cluster, ThreadPlace } from '../questions/cluster.ts'
 import { followMove } from './follow-move.ts'
@@ -91,19 +90,12 @@ export async function deleteReplicated(cluster: Cluster, group: string): Promise
   }
 }
 
-/**
- * Chooses the main thread that does the work. Among equals it prefers a node of this release, avoids `leaving`, and
- * prefers the dashboard's node.
- */
+/** Chooses the main thread that does the work. Among equals it avoids `leaving`, and prefers the dashboard's node. */
 async function chooseNode(cluster: Cluster, leaving: string | null = null): Promise<ThreadPlace> {
   const { answers, unanswered } = await cluster.askAll('replicaStatus', null)
-  const older = (await cluster.living())
-    .filter(({ release }) => !supports(release, 'deletedGroups'))
-    .map(({ node }) => node)
-  const rank = (node: string, isCounting: boolean): number =>
-    (older.includes(node) ? 0 : 4) + (isCounting ? 2 : 0) + (node === leaving ? 0 : 1)
+  const rank = (node: string, isCounting: boolean): number => (isCounting ? 2 : 0) + (node === leaving ? 0 : 1)
   const candidates = answers.flatMap(({ node, value }) =>
-    value ? [{ node, score: 8 * value.hostCount + rank(node, value.health !== null) }] : [],
+    value ? [{ node, score: 4 * value.hostCount + rank(node, value.health !== null) }] : [],
   )
   const [best] = candidates.toSorted((a, b) => b.score - a.score)
   if (best === undefined) throw new InspectError('unanswered', unanswered.map(describeUnanswered).join('; '))

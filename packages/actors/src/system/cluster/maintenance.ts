@@ -10,7 +10,6 @@ import { allDefined, checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { checkOption, checkTimeout } from '../../core/option-checks.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
-import { supports } from '../../core/peers/release.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import type { HostingThread } from '../../hosting/thread.ts'
 import { receiver } from '../../hosting/host.ts'
@@ -90,11 +89,6 @@ export class Maintenance implements NodeMaintenance {
   async deleteReplicated(group: string): Promise<{ deleted: number }> {
     checkOption('deleteReplicated', 'group', group, typeof group === 'string' && group !== '', 'the name of a group')
     return await this.#change(`deleteReplicated ${group}`, { waitMs: MAX_WAIT_MS }, async hosts => {
-      const old = this.#core.nodes.others.find(({ release }) => release > 0 && !supports(release, 'deletedGroups'))
-      if (old !== undefined)
-        throw new InvalidCall(
-          `deleteReplicated: all nodes need Troupe 0.8.0 or later; upgrade node ${nameOf(old.id)} first`,
-        )
       let deleted = 0
       for (const host of hosts) deleted += (await host.deleteReplicated?.(this.#system, group)) ?? 0
       return { deleted }

@@ -76,7 +76,5 @@ const sendable = ownCodec('troupe queue', queueOf)
 async function ask<T>(refs: KeyedRefs, { group, key }: RunKey, request: QueueRequest): Promise<T> {
   const keys =
     group === refs.group.name ? refs : PersistentThread.of(refs.group.core as StoringThread).refs.group(group)
-  const reply = await keys.at(key).askUnknown(LIMIT, [request])
-  if (reply !== undefined) return reply as T
-  throw new InvalidCall(`queueOf: this limit of '${group}' runs on a node with an older Troupe; update all nodes first`)
+  return (await keys.at(key).askUnknown(LIMIT, [request])) as T
 }

@@ -39,7 +39,7 @@ export class DataNodeSync implements Disks {
   static async of(nodes: readonly string[], send: UpdateNode): Promise<DataNodeSync> {
     const sync = new DataNodeSync(send)
     await Promise.all(nodes.map(node => sync.update(node, {})))
-    await sync.publishDeletions([...sync.answers.values()].flatMap(({ deletions = [] }) => deletions))
+    await sync.publishDeletions([...sync.answers.values()].flatMap(({ deletions }) => deletions))
     // a node of an older release may have replicas without listing itself
     const lists = [...sync.answers].map(([node, { list, hasReplicas }]) =>
       hasReplicas && !list.nodes.includes(node) ? withNode(list, node, Infinity) : list,
@@ -61,9 +61,7 @@ export class DataNodeSync implements Disks {
   /** Merges `added` into the deletions of all nodes, which then delete their replicas of those groups. */
   async publishDeletions(added: readonly Deletion[]): Promise<void> {
     const deletions = (this.deletions = mergeDeletions([...this.deletions, ...added]))
-    const outdated = [...this.answers].filter(
-      ([, known]) => newDeletions(deletions, known.deletions ?? deletions).length > 0,
-    )
+    const outdated = [...this.answers].filter(([, known]) => newDeletions(deletions, known.deletions).length > 0)
     await Promise.all(outdated.map(([node]) => this.update(node, { deletions })))
   }
   /** Lists the nodes that have, or are about to get, a replica of a group of `replicas`. */

@@ -20,7 +20,7 @@ export interface VoterView {
   readonly growsTo?: number | undefined
   /** False while the replica may lack votes that it has cast, as on a restored or damaged disk. */
   readonly isWhole: boolean
-  /** The slot that a running replica needs to be whole, once it knows that. Release 0.7.0 does not report it. */
+  /** The slot that a running replica needs to be whole, once it knows that. */
   readonly needsSlot?: number | undefined
 }
 /** One replica in a node's inventory. Other releases read it, so the field names are fixed. */

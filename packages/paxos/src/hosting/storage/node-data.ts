@@ -40,8 +40,8 @@ export interface NodeFlags {
 export interface NodeData extends DiskDoubt, NodeFlags {
   readonly list: DataNodes
   readonly hasReplicas: boolean
-  /** The deletions of groups that the node knows. Releases before 0.8 leave this out. */
-  readonly deletions?: readonly Deletion[]
+  /** The deletions of groups that the node knows. */
+  readonly deletions: readonly Deletion[]
   readonly recovery?: RecoveryRole
   /** True while the node takes no new replicas. */
   readonly isDecommissioned?: boolean

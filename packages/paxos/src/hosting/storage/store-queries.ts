@@ -41,8 +41,8 @@ interface Answers {
   inventory: Inventory
   /** Stops the replicas without a disk of a group and its keys, which deletes them. */
   stop: void
-  /** True if the spec's group was deleted. A node of 0.7.0 answers with the query. */
-  deleted: boolean | object
+  /** True if the spec's group was deleted. */
+  deleted: boolean
   schedule: ScheduledStart[]
   /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined

@@ -2,7 +2,7 @@
 // gone, so the shards and each thread's proxies forget it, and the key's next call creates it again.
 import { behavior, type Context, node } from '@troupe/actors'
 import { declareTraits, type Sends, sites } from '@troupe/actors/hosting'
-import { perThread, spawnRoot, supports } from '@troupe/actors/internal'
+import { perThread, spawnRoot } from '@troupe/actors/internal'
 import type { KeyedActor } from './keyed-actor.ts'
 
 type LiveKeys = Map<string, KeyedActor>
@@ -40,7 +40,8 @@ declareTraits(keyReopener, { label: 'key reopener', internal: true })
 
 /** Reaches the shards of one group, or of all. A node that fails is being lost, or has no shards. */
 export async function reopenKeys(by: Sends, group?: string): Promise<void> {
-  const nodes = sites(by).filter(({ state, release }) => state === 'up' && supports(release, 'deletedGroups'))
+  // a node's release is 0 while there is no link to it
+  const nodes = sites(by).filter(({ state, release }) => state === 'up' && release > 0)
   const places = nodes.flatMap(({ name, threads }) => [...new Set([0, ...threads])].map(thread => node(name, thread)))
   await Promise.allSettled(places.map(on => spawnRoot(by, keyReopener, group, { on })))
 }

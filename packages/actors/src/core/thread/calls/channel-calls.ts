@@ -19,8 +19,6 @@ export const channelCalls = {
   usedChannels: byNode((core, [ms]: [number]) => usedChannels(core.channels, ms)),
   drainChannels: byNode((core, call: [ms: number, used: number[] | undefined]) => drainHomes(core.channels, ...call)),
   takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
-  /** A leaving node of 0.7.0 calls this if it does not know the release of a channel's peer yet. Nothing needs settling. */
-  settleChannels: byAll([], () => {}),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
   channelSides: byAll(['thread', 'whole'], (core, key: KeyWire) => holdingsOf(core.channels, keyFromWire(key))),
 }
