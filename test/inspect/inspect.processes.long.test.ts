@@ -79,8 +79,8 @@ test('a node of the previous release is named as such, and is sent nothing that 
     for (const view of ['problems', 'nodes', 'actors', 'groups', 'locks', 'runs'] as const)
       expect((await inspector.view(view)).unanswered).toEqual([])
     expect((await inspector.view('nodes')).nodes).toMatchObject([
-      { release: 14 },
-      { node: 'old', state: 'up', release: 13 },
+      { release: 15 },
+      { node: 'old', state: 'up', release: 14 },
     ])
     expect(old.stderr).not.toContain('was ended')
   } finally {

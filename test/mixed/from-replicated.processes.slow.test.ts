@@ -1,4 +1,4 @@
-// The last release stores replicated actors; today's code imports them, and opens them as persistent ones.
+// An earlier release stores replicated actors; today's code imports them, and opens them as persistent ones.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { simulate } from '@troupe/actors/testing'
 import { readReplicated } from '@troupe/paxos'
 import { sharded, singleton } from '@troupe/ring'
 import { afterAll, describe, expect, test } from 'vitest'
-import { checkOut, missing, V0_1_0 } from './releases.ts'
+import { checkOut, missing, V0_1_0, V0_8_0 } from './releases.ts'
 import { cart, visits } from './stored-carts.ts'
 import { node } from '../harness/run.ts'
 
@@ -21,12 +21,15 @@ const items = new Map([
   ['desk', { cents: 10n ** 20n, since: new Date(0) }],
 ])
 
-describe.skipIf((await missing()) !== undefined)('data of the last release', () => {
+describe.skipIf((await missing()) !== undefined).each([
+  { version: '0.1.0', commit: V0_1_0 },
+  { version: '0.8.0', commit: V0_8_0 },
+])('data of $version', ({ version, commit }) => {
   let released: Promise<string> | undefined
 
   test.each(['close', 'kill'])('after a %s', async end => {
-    const programs = await (released ??= checkOut(join(root, 'released'), V0_1_0))
-    const [oldDir, newDir] = [join(root, `old-${end}`), join(root, `new-${end}`)]
+    const programs = await (released ??= checkOut(join(root, version), commit))
+    const [oldDir, newDir] = [join(root, version, `old-${end}`), join(root, version, `new-${end}`)]
     const startedAt = Date.now()
     const written = node(['store-carts.ts', oldDir, end], { cwd: programs, timeout: 120_000 })
     // Windows reports the kill as an exit code

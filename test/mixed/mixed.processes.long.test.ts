@@ -7,15 +7,15 @@ import { afterAll, beforeAll, describe, expect, test as basic } from 'vitest'
 import type { Findings, Kind } from './clients.ts'
 import { MixedCluster } from './cluster.ts'
 import { KEYS } from './options.ts'
-import { checkOut, missing, PREVIEW, PREVIOUS, programs, V0_1_0, V0_3_0, V0_6_0 } from './releases.ts'
+import { checkOut, missing, PREVIEW, PREVIOUS, programs, V0_1_0, V0_3_0, V0_7_0 } from './releases.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-mixed-'))
 const why = await missing()
 /** Where each has the programs of its nodes. */
-const releases = { preview: '', '0.1.0': '', '0.3.0': '', '0.6.0': '', previous: '', this: programs }
+const releases = { preview: '', '0.1.0': '', '0.3.0': '', '0.7.0': '', previous: '', this: programs }
 beforeAll(async () => {
   if (why !== undefined) return
-  const commits = { preview: PREVIEW, '0.1.0': V0_1_0, '0.3.0': V0_3_0, '0.6.0': V0_6_0, previous: PREVIOUS }
+  const commits = { preview: PREVIEW, '0.1.0': V0_1_0, '0.3.0': V0_3_0, '0.7.0': V0_7_0, previous: PREVIOUS }
   for (const [name, commit] of Object.entries(commits))
     releases[name as keyof typeof commits] = await checkOut(join(folder, name), commit)
 })
@@ -176,7 +176,7 @@ test.for([
 ] as const)(
   '$version forms no cluster with this release, and the refusal names the way up',
   async (row, { cluster }) => {
-    const refusal = `node old has too old a Troupe: it needs version 0.7.0 or newer. First update each node to ${row.next}, or`
+    const refusal = `node old has too old a Troupe: it needs version 0.8.0 or newer. First update each node to ${row.next}, or`
     await cluster.start('new', releases.this)
     await expect(cluster.start('old', releases[row.version], 5_000)).rejects.toThrow(refusal)
     for (const name of cluster.names) await cluster.kill(name)
@@ -185,11 +185,11 @@ test.for([
   },
 )
 
-test('a node that the previous release has admitted warns if the cluster still has one of 0.6.0', async ({
+test('a node that the previous release has admitted warns if the cluster still has one of 0.7.0', async ({
   cluster,
 }) => {
   await cluster.start('a', releases.previous, undefined, 0)
-  await cluster.start('old', releases['0.6.0'], undefined, 0)
+  await cluster.start('old', releases['0.7.0'], undefined, 0)
   const added = await cluster.start('new', releases.this, undefined, 0)
   await expect.poll(() => added.stderr, patient).toMatch(/no message can pass.*node old has too old a Troupe/)
 })
@@ -201,7 +201,7 @@ test('a cluster of the preview is updated by the way that the refusals name, and
   for (const member of cluster.members) await member.do('begin', ['account'])
   expect(await cluster.member('a').do('key')).toBe('')
   const found: Findings[] = []
-  for (const release of [releases['0.1.0'], releases['0.3.0'], releases.previous, releases.this]) {
+  for (const release of [releases['0.1.0'], releases['0.3.0'], releases['0.7.0'], releases.previous, releases.this]) {
     for (const name of NAMES) {
       found.push(await cluster.stop(name, 'kill'))
       const next = await cluster.start(name, release)

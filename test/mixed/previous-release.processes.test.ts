@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, PREVIOUS, programs, V0_6_0 } from './releases.ts'
+import { checkOut, missing, PREVIOUS, programs, V0_7_0 } from './releases.ts'
 
 test('a node of the previous release joins, answers an ask, takes a ring, and hands its actor over as it leaves', async ({
   skip,
@@ -29,13 +29,13 @@ test('a node of the previous release joins, answers an ask, takes a ring, and ha
   expect(await current.do('ask', 'plain')).toBe(2)
 })
 
-test('a node of 0.6.0 forms no cluster with this release, and the refusal names the way up', async ({ skip }) => {
+test('a node of 0.7.0 forms no cluster with this release, and the refusal names the way up', async ({ skip }) => {
   const why = await missing()
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()
   onTestFinished(() => cluster.end())
-  const old = await checkOut(join(cluster.folder, 'old'), V0_6_0)
-  const refusal = 'node old has too old a Troupe: it needs version 0.7.0 or newer. First update each node to 0.7.0, or'
+  const old = await checkOut(join(cluster.folder, 'old'), V0_7_0)
+  const refusal = 'node old has too old a Troupe: it needs version 0.8.0 or newer. First update each node to 0.8.0, or'
   const running = await cluster.start('new', programs, undefined, 0)
   await expect(cluster.start('old', old, 5_000, 0)).rejects.toThrow(refusal)
   await expect.poll(() => running.stderr).toContain(`node old cannot join: ${refusal}`)

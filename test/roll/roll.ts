@@ -26,9 +26,7 @@ const WORKLOADS = [
   'pipeline sink',
   'queue',
   'lock',
-  ...Object.values(PAGES).flatMap(page => [`calls of ${page}`, `events of ${page}`]),
-  // If a node that leaves refuses its WebSocket, the client of 0.7.0 stays on HTTP until its event stream ends.
-  `WebSocket of ${PAGES.tree}`,
+  ...Object.values(PAGES).flatMap(page => [`calls of ${page}`, `events of ${page}`, `WebSocket of ${page}`]),
 ]
 
 export class Roll {

@@ -53,7 +53,7 @@ test('one node answers for another that has never called dashboard', async () =>
       majority: true,
       unanswered: [],
       nodes: ['a', 'b'].map(name => ({
-        ...{ node: name, state: 'up', zone: `zone ${name}`, release: 14, votes: true, self: name === 'a' },
+        ...{ node: name, state: 'up', zone: `zone ${name}`, release: 15, votes: true, self: name === 'a' },
         process: { pid: process.pid },
         threads: [0, 1].map(number => ({ thread: number, blocked: null })),
       })),
