@@ -6,11 +6,12 @@ import {
   checkCompletion,
   checkCuts,
   checkLocks,
+  checkRefusals,
   checkRestart,
   checkStandingWork,
 } from './checks.ts'
 import { execute } from './execute.ts'
-import { checkJobs, checkShields } from './explicit-checks.ts'
+import { checkJobs, checkShields } from './job-checks.ts'
 import type { History, Span } from './history.ts'
 import type { Program, Step } from './program.ts'
 import { explain, rulesBrokenIn } from './search.ts'
@@ -27,15 +28,12 @@ const programOf = (...steps: Step[]): Program => ({
 const locked = (...body: Step[]): Step => ({ do: 'lock', kind: 'mutex', form: 'using', body })
 const group = (...body: Step[]): Step => ({ do: 'goAll', body: [{ do: 'member', body }] })
 const queued = (...body: Step[]): Step => ({ do: 'job', isQueued: true, body })
-const SOUND: Program = {
-  ...programOf(group(locked({ do: 'sleep', ms: 900 }), locked({ do: 'send' })), {
-    do: 'ask',
-    actor: 0,
-    handler: 'plain',
-    body: [queued({ do: 'shield', body: [{ do: 'fetch', ms: 20 }] }), queued()],
-  }),
-  isExplicit: true,
-}
+const SOUND = programOf(group(locked({ do: 'sleep', ms: 900 }), locked({ do: 'send' })), {
+  do: 'ask',
+  actor: 0,
+  handler: 'plain',
+  body: [queued({ do: 'shield', body: [{ do: 'fetch', ms: 20 }] }), queued()],
+})
 const CUT = new DOMException('cut', 'WorkCut')
 
 type Falsify = (first: (kind: Span['kind']) => Span, history: History) => unknown
@@ -44,6 +42,13 @@ const CASES: [rule: string, check: (history: History) => void, falsify: Falsify]
   ['work runs twice', checkCompletion, first => first('goAll').children.push(first('goAll').children[0]!)],
   ['work is cut early', checkCuts, first => (first('sleep').error = CUT)],
   ['a cancelled wait goes on', checkCancellation, first => (first('goAll').cancelledAt = 0)],
+  ['a wait after a cancellation works', checkRefusals, first => (first('goAll').cancelledAt = 0)],
+  [
+    'a wait is refused in silence',
+    checkRefusals,
+    first => Object.assign(first('send'), { isAfterStop: true, error: CUT }),
+  ],
+  ['a warning has no refused wait', checkRefusals, (_first, history) => history.refusalWarnings++],
   ['a goroutine outlives its owner', checkCancellation, first => (first('goAll').endedAt = 500)],
   ['a finished job runs again', checkStandingWork, first => first('state').children.push(first('state').children[0]!)],
   ['a job is lost', checkJobs, first => (first('start').children[0]!.error = CUT)],
@@ -65,6 +70,13 @@ test.for(CASES)('the search notices that %s', async ([rule, check, falsify]) => 
   falsify(kind => history.spans.find(span => span.kind === kind)!, history)
   check(history)
   expect(rulesBrokenIn(history)).toContain(rule)
+})
+
+test.for([true, false])('the search tells whether cleanup after a stop has a shield: %s', async isShielded => {
+  const guarded: Step = { do: 'finally', cleanup: 'send', isShielded, body: [{ do: 'sleep', ms: 900 }] }
+  const history = await execute(programOf({ do: 'go', isAwaited: false, stopAfter: 100, body: [guarded] }))
+  const { isAfterStop } = history.spans.find(({ kind }) => kind === 'cleanup')!
+  expect([isAfterStop, history.refusalWarnings, history.violations]).toEqual([!isShielded, Number(!isShielded), []])
 })
 
 test('the search prints the smallest part of a program that hangs', async () => {

@@ -3,7 +3,6 @@ import { causesOf, type History, type Span } from './history.ts'
 import { LEASE_MS, ON_PURPOSE } from './interpreter.ts'
 import {
   cancelledSince,
-  codeOf,
   endOf,
   GRACE_MS,
   hasFailed,
@@ -14,10 +13,20 @@ import {
   PROPAGATION_MS,
   wasCut,
 } from './model.ts'
-import { flatten, SEMAPHORE_PERMITS, type StepOf } from './program.ts'
+import { SEMAPHORE_PERMITS, type StepOf } from './program.ts'
 
 export const MAX_BACKOFF_MS = 2_000
-const INTERRUPTIBLE = new Set<Span['kind']>(['sleep', 'fetch', 'receive', 'select', 'send', 'acquire', 'idle'])
+const INTERRUPTIBLE = new Set<Span['kind']>([
+  'sleep',
+  'fetch',
+  'receive',
+  'select',
+  'send',
+  'acquire',
+  'idle',
+  'cleanup',
+])
+const REFUSABLE = new Set<Span['kind']>(['sleep', 'receive', 'select', 'send', 'lock', 'cleanup', 'goAll'])
 
 /** Each job completes once, or its failure has a reason. Call it before the program stops its actors. */
 export function checkCompletion(history: History): void {
@@ -78,26 +87,15 @@ export function checkStandingWork(history: History): void {
             .some(earlier => history.lastMomentOf(earlier) > run.startedAt && !wasAbandoned(history, earlier))
         )
           history.violate('a goroutine of started runs beside its predecessor', run)
-      // A reported cut also stops the goroutines that are part of a job, so that job counts as unfinished.
-      const mayRepeat =
-        !history.isExplicit &&
-        history.losses.length > 0 &&
-        flatten(step.body).some(part => ['go', 'goAll'].includes(part.do))
-      if (!mayRepeat && runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
+      if (runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
         history.violate('a finished job runs again', last!)
       if (mayBeCancelled(state) || !history.isRunning(state) || history.closedNodes.size > 0) continue
       const isAlive = step.do === 'once' ? runs.some(run => run.deliveries > 0) : last && history.isRunning(last)
       if (!isAlive && !(last && hasFailedInJob(last))) history.violate('a goroutine of started is lost', last ?? state)
-      if (
-        step.do === 'worker' &&
-        step.isNamed &&
-        isAlive &&
-        (last!.node !== state.node || last!.version! < state.version!)
-      )
-        history.violate('a named goroutine does not follow its actor', last!)
-      const restarts = 'restarts' in step || (history.isExplicit && step.do === 'worker')
-      if (restarts && last && endOf(last) + MAX_BACKOFF_MS < history.clock.now())
-        history.violate('a goroutine is not restarted', last)
+      if (step.do === 'worker' && isAlive && (last!.node !== state.node || last!.version! < state.version!))
+        history.violate('a service does not follow its actor', last!)
+      if (step.do === 'worker' && last && endOf(last) + MAX_BACKOFF_MS < history.clock.now())
+        history.violate('a service is not restarted', last)
     }
 }
 
@@ -107,30 +105,42 @@ function wasAbandoned({ losses, endedNodes }: History, span: Span): boolean {
   return losses.length > 0 && (endsWithNode || String(span.error).startsWith('TurnEnded'))
 }
 
-/** A request to end reaches each wait below it, cleanup works, and no goroutine outlives its owner. */
+/** A request to end reaches each wait below it, and no goroutine outlives its owner. */
 export function checkCancellation(history: History): void {
   for (const span of history.spans) {
     const { kind, parent, startedAt } = span
     const end = history.lastMomentOf(span)
-    // A stopped goroutine may take locks, to clean up.
-    const mayWait = kind === 'acquire' && codeOf(span)!.kind === 'goroutine' && startedAt >= cancelledSince(span)
-    if (INTERRUPTIBLE.has(kind) && !mayWait && end > Math.max(startedAt, cancelledSince(span)) + PROPAGATION_MS)
+    if (INTERRUPTIBLE.has(kind) && end > Math.max(startedAt, cancelledSince(span)) + PROPAGATION_MS)
       history.violate('a cancelled wait goes on', span)
     else if (kind === 'receive' && !hasFailed(span) && span.endedAt! > cancelledSince(span) + PROPAGATION_MS)
       history.violate('cancelled code takes a value', span)
     if (kind === 'idle' && end > parent!.signalledAt! + 2_000)
       history.violate('an idle worker holds up its successor', span)
-    if (kind === 'cleanup' && hasFailed(span) && wasInterrupted(parent!) && history.losses.length === 0)
-      history.violate('the cleanup after a stop fails', span)
     if (kind !== 'goroutine' || history.closedNodes.size > 0 || wasAbandoned(history, span)) continue
     const stop = parent!.kind === 'go' && parent!.cancelledAt !== undefined && !hasFailed(parent!) ? [parent!] : []
     if ([...stop, ...ownersOf(span)].some(owner => end > endOf(owner) && endOf(owner) < startedAt + GRACE_MS))
       history.violate('a goroutine outlives its owner', span)
   }
 }
-/** True if one of the span's own waits has thrown. A stop that arrives later may interrupt the cleanup itself. */
-const wasInterrupted = ({ children }: Span): boolean =>
-  children.some(child => INTERRUPTIBLE.has(child.kind) && hasFailed(child))
+
+/** A wait that begins after a stop or a cancellation rejects. The log reports it if it uses a channel, and only then. */
+export function checkRefusals(history: History): void {
+  const waits = history.spans.filter(({ kind }) => REFUSABLE.has(kind))
+  for (const span of waits) {
+    const isLate = span.isAfterStop || span.startedAt > cancelledSince(span) + PROPAGATION_MS
+    const hasPassed = span.kind === 'lock' ? span.children.some(({ kind }) => kind === 'held') : !hasFailed(span)
+    if (isLate && span.endedAt !== undefined && hasPassed) history.violate('a wait after a cancellation works', span)
+  }
+  const failed = waits.filter(span => usesChannel(span) && hasFailed(span))
+  const refused = failed.find(({ isAfterStop, node }) => isAfterStop && !history.departingNodes.has(node))
+  if (refused && history.refusalWarnings === 0) history.violate('a wait is refused in silence', refused)
+  // The goroutine of a plain stream sends without a span.
+  const hasPlainStream = history.steps.some(step => step.do === 'stream' && !step.isProduced)
+  if (failed.length === 0 && !hasPlainStream && history.refusalWarnings > 0)
+    history.violate('a warning has no refused wait', `${history.refusalWarnings} warnings`)
+}
+const usesChannel = ({ kind, step }: Span): boolean =>
+  ['send', 'receive', 'select'].includes(kind === 'cleanup' ? (step as StepOf<'finally'>).cleanup : kind)
 
 /** No lock has more holders than it admits. Code that ignores the loss of its lock is safe until the lease ends. */
 export function checkLocks(history: History): void {

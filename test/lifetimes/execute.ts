@@ -9,11 +9,12 @@ import {
   checkCompletion,
   checkCuts,
   checkLocks,
+  checkRefusals,
   checkRestart,
   checkStandingWork,
   MAX_BACKOFF_MS,
 } from './checks.ts'
-import { checkJobs, checkShields } from './explicit-checks.ts'
+import { checkJobs, checkShields } from './job-checks.ts'
 import { causesOf, History, type Span } from './history.ts'
 import { type Environment, handlesFor, ignore, LEASE_MS, type Performer, placeOf, runStep } from './interpreter.ts'
 import type * as Code from './performer.ts'
@@ -129,6 +130,7 @@ class Execution {
     if (history.losses.length === 0 && !stopsDepartingKey)
       for (const error of this.#channelErrors) history.violate('a channel fails without a reason', String(error))
     checkCancellation(history)
+    checkRefusals(history)
     checkLocks(history)
   }
 
@@ -152,6 +154,7 @@ class Execution {
       'log',
       ({ text }) => /\bcut\b/.test(text) && losses.push({ text, node, from: clock.now(), to: clock.now() }),
     )
+    system.on('log', ({ text }) => text.includes('was refused, as it began after') && this.#history.refusalWarnings++)
     system.on('unhandledRejection', ({ error }) => this.#history.violate('a rejection is unhandled', String(error)))
   }
   async #feed(jobs: Channel<string>, signal: AbortSignal): Promise<void> {

@@ -16,64 +16,39 @@ interface Position {
   readonly free: readonly (number | 'mutex' | 'semaphore' | 'write')[]
 }
 
+const WAITS = ['io', 'fetch', 'receive', 'select', 'send'] as const
+const OF_ACTORS = [...WAITS, 'throw', 'lock', 'ask', 'go', 'goAll', 'shield', 'shield', 'job', 'produce'] as const
 const KINDS = {
-  main: ['ask', 'ask', 'go', 'goAll', 'stream'],
-  turn: ['io', 'fetch', 'receive', 'select', 'send', 'throw', 'lock', 'ask', 'ask', 'go', 'goAll', 'pipe', 'pipe'],
+  main: ['ask', 'ask', 'ask', 'go', 'goAll', 'stream', 'produce'],
+  turn: [...OF_ACTORS, 'ask', 'pipe', 'pipe', 'job', 'job'],
   pipe: ['io', 'receive', 'send', 'throw', 'lock', 'ask'],
-  goroutine: [
-    'io',
-    'sleep',
-    'fetch',
-    'receive',
-    'select',
-    'send',
-    'throw',
-    'lock',
-    'finally',
-    'ask',
-    'go',
-    'goAll',
-    'stream',
-  ],
+  goroutine: [...OF_ACTORS, 'sleep', 'finally', 'finally', 'stream'],
 } as const
-const EXPLICIT_KINDS = {
-  main: [...KINDS.main, 'ask', 'produce'],
-  turn: [...KINDS.turn, 'shield', 'shield', 'job', 'job', 'job', 'produce'],
-  pipe: KINDS.pipe,
-  goroutine: [...KINDS.goroutine, 'shield', 'shield', 'job', 'produce'],
-} as const
+/** The features that every program may use. */
+const COMMON_FEATURES = ['io', 'sleep', 'ask', 'shield', 'job', 'fetch', 'once', 'worker']
 const MAX_DEPTH = 4
-/** Work and disturbances begin within this time. */
-const WINDOW_MS = 2_000
+/** Work and disturbances begin within one of these times. The short one makes them meet often. */
+const WINDOWS_MS = [
+  { work: 250, disturbances: 1_000 },
+  { work: 250, disturbances: 1_000 },
+  { work: 1_000, disturbances: 2_000 },
+]
 
-/** `unnamed` programs run on 0.5.0, and `named` ones on 0.6.0. `explicit` ones have shields, kinds and producers. */
-export const STYLES = ['unnamed', 'named', 'explicit'] as const
-export type Style = (typeof STYLES)[number]
-
-export function generate(seed: number, style: Style): Program {
-  return new ProgramGenerator(seed, style).program()
+export function generate(seed: number): Program {
+  return new ProgramGenerator(seed).program()
 }
 
 class ProgramGenerator {
   readonly #seed: number
-  readonly #isExplicit: boolean
   #counter: number
-  readonly #features = new Map<string, boolean>([
-    ['io', true],
-    ['sleep', true],
-    ['ask', true],
-  ])
+  readonly #features = new Map(COMMON_FEATURES.map(feature => [feature, true]))
   readonly #nodes: string[]
   readonly #actors: number[]
   readonly #order: Position['free']
 
-  constructor(seed: number, style: Style) {
-    this.#isExplicit = style === 'explicit'
+  constructor(seed: number) {
     this.#seed = seed
     this.#counter = scramble(seed)
-    this.#features.set('names', this.#oneIn(2) && style === 'named')
-    if (this.#isExplicit)
-      for (const feature of ['shield', 'job', 'fetch', 'once', 'worker']) this.#features.set(feature, true)
     this.#nodes = this.#pick([[], [], [], ['a', 'b'], ['a', 'b'], ['a', 'b', 'c']])
     this.#actors = this.#some(1, 3, actor => actor)
     const unordered = [...this.#actors, 'mutex', 'semaphore', 'write'] as const
@@ -86,24 +61,20 @@ class ProgramGenerator {
       .filter(one => typeof one === 'number')
       .map(actor => this.#spawn(actor))
       .toReversed()
-    const work = this.#some(1, 4, () => this.#work()).flat()
-    const disturbances = this.#some(this.#isExplicit ? 1 : 0, 3, () => ({
-      ms: this.#below(this.#isExplicit ? WINDOW_MS / 2 : WINDOW_MS),
+    const window = this.#pick(WINDOWS_MS)
+    const work = this.#some(1, 4, () => this.#work(this.#below(window.work))).flat()
+    const disturbances = this.#some(1, 3, () => ({
+      ms: this.#below(window.disturbances),
       body: [this.#disturbance()],
     }))
     const timed = [...work, ...disturbances].toSorted((a, b) => a.ms - b.ms).map((one): Step => ({ do: 'at', ...one }))
     const [nodes, capacity] = [this.#nodes.length, this.#pick([0, 1, 4])]
-    return { seed: this.#seed, nodes, capacity, isExplicit: this.#isExplicit, body: [...spawns, ...timed] }
+    return { seed: this.#seed, nodes, capacity, body: [...spawns, ...timed] }
   }
 
   #spawn(actor: number): Step {
     const free = this.#after(this.#order, actor)
-    const job = (): Step[] =>
-      this.#body({ in: 'goroutine', depth: MAX_DEPTH - (this.#isExplicit ? 2 : 1), free, mayStartJobs: false })
-    const named = <T>(...forms: T[]): T | false => {
-      const form = this.#pick(forms)
-      return (this.#isExplicit || (!this.#oneIn(4) && this.#has('names'))) && form
-    }
+    const job = (): Step[] => this.#body({ in: 'goroutine', depth: MAX_DEPTH - 2, free, mayStartJobs: false })
     const body: Step[] = []
     if (this.#oneIn(3))
       body.push({
@@ -111,25 +82,20 @@ class ProgramGenerator {
         kind: this.#pick<LockKind>(['mutex', 'semaphore', 'read', 'write']),
         ...(this.#oneIn(4) && { hasOwner: true }),
       })
-    if (this.#sometimes('once')) body.push({ do: 'once', ...named({ isNamed: true }), body: job() })
+    if (this.#sometimes('once')) body.push({ do: 'once', body: job() })
     if (this.#sometimes('worker'))
       body.push({
         do: 'worker',
         idle: this.#pick([700, 60_000, 'receive']),
-        ...named<object>(
-          { isNamed: true },
-          { isNamed: true, restarts: true },
-          { isNamed: true, isBegunByHandler: true },
-        ),
-        body: this.#isExplicit && this.#oneIn(2) ? [{ do: 'shield', body: job() }] : job(),
+        ...(this.#oneIn(3) && { isBegunByHandler: true }),
+        body: this.#oneIn(2) ? [{ do: 'shield', body: job() }] : job(),
       })
     const isKey = this.#nodes.length > 0 && actor === 0 && this.#oneIn(4)
     return { do: 'spawn', actor, ...(!isKey && { on: this.#location() }), hasStopping: !isKey && this.#oneIn(3), body }
   }
 
   /** An ask that is aborted may have a twin, whose caller keeps waiting. */
-  #work(): { ms: number; body: Step[] }[] {
-    const ms = this.#below(WINDOW_MS / (this.#isExplicit ? 8 : 2))
+  #work(ms: number): { ms: number; body: Step[] }[] {
     const step = this.#step({ in: 'main', depth: 0, free: this.#order })
     if (step.do !== 'ask' || step.abortAfter === undefined || this.#oneIn(2)) return [{ ms, body: [step] }]
     const { abortAfter: _, ...twin } = structuredClone(step)
@@ -144,12 +110,12 @@ class ProgramGenerator {
   }
   #step(position: Position): Step {
     for (;;) {
-      const kind = this.#pick((this.#isExplicit ? EXPLICIT_KINDS : KINDS)[position.in])
+      const kind = this.#pick(KINDS[position.in])
       const step = this.#has(kind) ? this.#tryStep(kind, position) : undefined
       if (step !== undefined) return step
     }
   }
-  #tryStep(kind: (typeof EXPLICIT_KINDS)[Position['in']][number], position: Position): Step | undefined {
+  #tryStep(kind: (typeof KINDS)[Position['in']][number], position: Position): Step | undefined {
     const { depth, free } = position
     if (kind === 'io' || kind === 'sleep' || kind === 'fetch') return { do: kind, ms: this.#duration() }
     if (kind === 'receive' || kind === 'select' || kind === 'send' || kind === 'throw') return { do: kind }
@@ -174,7 +140,7 @@ class ProgramGenerator {
         return { do: kind, ...on, hidesStop, readerBreaks, body: body({ in: 'goroutine' }) }
       }
       case 'finally':
-        return { do: kind, cleanup: this.#pick(['send', 'sleep', 'lock']), body: body({}) }
+        return { do: kind, cleanup: this.#pick(['send', 'sleep', 'lock']), isShielded: this.#oneIn(2), body: body({}) }
       case 'lock': {
         if (typeof resource === 'number') return undefined
         const lock = resource === 'write' && this.#oneIn(2) ? 'read' : resource
@@ -188,7 +154,8 @@ class ProgramGenerator {
         return { do: kind, actor: resource, handler, ...options, body: turn }
       }
       case 'stream':
-        return typeof resource === 'number' ? { do: kind, actor: resource, rows: 3, ms: this.#duration() } : undefined
+        if (typeof resource !== 'number') return undefined
+        return { do: kind, actor: resource, rows: 3, ms: this.#duration(), isProduced: this.#oneIn(2) }
       case 'go': {
         const stop = this.#sometimes('stops') && { stopAfter: this.#below(600) }
         return { do: kind, ...on, isAwaited: !stop && this.#oneIn(2), ...stop, body: body({ in: 'goroutine' }) }

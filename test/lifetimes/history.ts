@@ -40,6 +40,8 @@ export interface Span {
   cancelledAt?: number
   /** When its code was told so, by the signal of a worker or of a lock. */
   signalledAt?: number
+  /** True if its goroutine knew of its stop when the span began, outside a shield. */
+  readonly isAfterStop?: boolean
   /** How often the actor has got its result. */
   deliveries: number
   /** For a `state`: the id of its actor. */
@@ -65,12 +67,13 @@ export class History {
   readonly steps: Step[]
   readonly spans: Span[] = []
   readonly violations: string[] = []
-  readonly isExplicit: boolean
   readonly losses: Loss[] = []
   /** The errors that `fault` events have reported for goroutines. */
   readonly faults: string[] = []
   /** How many queued starts are reported as dead letters. */
   deadStarts = 0
+  /** How many warnings have reported a refused send or receive. */
+  refusalWarnings = 0
   areWorkersPaused = false
   /** The nodes that have begun to drain, leave or close; those of them that close; and when each has ended. */
   readonly departingNodes = new Set<string>()
@@ -84,7 +87,6 @@ export class History {
 
   constructor(program: Program, clock: History['clock']) {
     this.steps = flatten(program.body)
-    this.isExplicit = program.isExplicit === true
     this.clock = clock
   }
 

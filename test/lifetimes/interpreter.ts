@@ -1,5 +1,6 @@
 // Runs the steps of a program, in the main program, a handler, a piped promise or a goroutine, and records their spans.
 import {
+  ActorStopped,
   after,
   type GoContext,
   node,
@@ -28,7 +29,7 @@ export const LEASE_MS = 3_000
 export const ON_PURPOSE = 'thrown on purpose'
 
 export type Performer = Record<Handler, (ask: number, handles: Handles) => void> & {
-  rows(count: number, ms: number): { rows: Receiver<number>; state: number; node: string }
+  rows(count: number, ms: number, isProduced: boolean): { rows: Receiver<number>; state: number; node: string }
   finished(goroutine: number): void
   begin(step: number): void
   crash(): void
@@ -46,6 +47,8 @@ export interface Environment {
   readonly handles: Handles
   /** The goroutine that runs the body of a step, given by its index, for a parent span. */
   routine(parent: number, step: number, handles: Handles, rows?: Sender<number>): Start<void>
+  /** True in a goroutine. The signal of a handler has other reasons, and to read it ties the turn to its thread. */
+  readonly isGoroutine?: true
   pipe?(work: Promise<number>): void
 }
 
@@ -65,12 +68,17 @@ export function lockOf(locks: Ref<LockServer>, kind: LockKind, prefix = '', opti
   return readWrite(locks, `${prefix}read-write`, options)[kind]
 }
 
+/** In a shield, `ctx.signal` is one that a stop does not abort. */
+const stopOf = ({ ctx, isGoroutine }: Environment): Partial<Span> => ({
+  isAfterStop: isGoroutine === true && ctx.signal!.reason instanceof ActorStopped,
+})
+
 export async function runBody(env: Environment, parent: Span): Promise<void> {
   for (const step of parent.step.body ?? []) await runStep(env, step, parent)
 }
 export async function runStep(env: Environment, step: Step, parent: Span): Promise<void> {
   const history = History.current
-  const span = history.begin(step.do, step, parent)
+  const span = history.begin(step.do, step, parent, stopOf(env))
   try {
     await history.run(span, () => perform(env, step, span))
   } catch (error) {
@@ -158,9 +166,9 @@ async function ask({ handles }: Environment, step: StepOf<'ask'>, span: Span): P
 
 async function readStream({ handles }: Environment, step: StepOf<'stream'>, span: Span): Promise<void> {
   const history = History.current
-  const { rows, state, node } = await handles.actors[step.actor]!.ask.rows(step.rows, step.ms)
+  const { rows, state, node } = await handles.actors[step.actor]!.ask.rows(step.rows, step.ms, step.isProduced)
   span.producerNode = node
-  if (history.isExplicit) return await readProduced(rows, step.rows, span)
+  if (step.isProduced) return await readProduced(rows, step.rows, span)
   // As in Go, a plain channel stays open if its sender is stopped. So the reader gives up when that actor ends.
   const { signal } = history.spans[state]!.lifetime!
   try {
@@ -234,7 +242,7 @@ async function lock(env: Environment, step: StepOf<'lock'>, span: Span): Promise
 async function runWithCleanup(env: Environment, step: StepOf<'finally'>, span: Span): Promise<void> {
   const history = History.current
   const cleanUp = (parent: Span): Promise<void> =>
-    history.run(history.begin('cleanup', step, parent), async cleanup => {
+    history.run(history.begin('cleanup', step, parent, stopOf(env)), async cleanup => {
       if (step.cleanup === 'send') await send(env.handles, cleanup)
       else if (step.cleanup === 'sleep') await env.ctx.sleep!(20)
       else await mutex(env.handles.locks, 'cleanup').using(ignore, { lease: LEASE_MS })
@@ -242,7 +250,7 @@ async function runWithCleanup(env: Environment, step: StepOf<'finally'>, span: S
   try {
     await runBody(env, span)
   } finally {
-    if (!history.isExplicit) await cleanUp(span)
+    if (!step.isShielded) await cleanUp(span)
     else await history.run(history.begin('shield', step, span), shield => env.ctx.shield!(() => cleanUp(shield)))
   }
 }

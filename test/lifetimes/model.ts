@@ -6,8 +6,6 @@ import type { StepOf } from './program.ts'
 export const PROPAGATION_MS = 400
 /** How long a stopped goroutine may clean up before its owner goes on without it. */
 export const GRACE_MS = 5_000
-/** How long an ask may take that a goroutine makes before it has seen its stop. It may be cleanup. */
-const CLEANUP_MS = 500
 
 export const endOf = (span: Span): number => span.endedAt ?? Infinity
 export const hasFailed = (span: Span): boolean => span.error !== undefined
@@ -25,13 +23,11 @@ const shieldsIn = ({ children }: Span): Span[] =>
 
 /** Returns the time from which the span must be ending, or Infinity. This is the model of the tree of scopes. */
 export function cancelledSince(span: Span | undefined): number {
-  if (span === undefined || isPlainTurn(span) || ['piped', 'cleanup', 'shield'].includes(span.kind)) return Infinity
+  if (span === undefined || isPlainTurn(span) || ['piped', 'shield'].includes(span.kind)) return Infinity
   if (span.kind === 'turn' && hasPiped(span)) return Infinity
   const own = span.cancelledAt ?? Infinity
   // An actor that is told to stop finishes its turn first.
   if (span.kind === 'state') return endOf(span)
-  if (span.kind === 'ask' && codeOf(span)?.kind === 'goroutine' && cancelledSince(span.parent) <= span.startedAt)
-    return isStoppedInGroup(codeOf(span)!) ? own : Math.min(own, span.startedAt + CLEANUP_MS)
   if (span.kind !== 'go') return Math.min(own, cancelledSince(span.parent))
   const starter = codeOf(span)
   // A stop is passed on when no shield is open.
@@ -39,11 +35,6 @@ export function cancelledSince(span: Span | undefined): number {
     starter?.kind === 'goroutine' ? Math.max(cancelledSince(starter), ...shieldsIn(starter).map(endOf)) : Infinity
   const reaches = starter !== undefined && inherited + PROPAGATION_MS < endOf(starter)
   return Math.min(own, reaches ? inherited : Infinity, ...ownersOf(span).map(endOf))
-}
-/** Such a goroutine counts as having noticed its stop, so its asks are cleanup, whichever error the group has thrown. */
-function isStoppedInGroup(goroutine: Span): boolean {
-  const since = cancelledSince(goroutine)
-  return goroutine.children.some(child => child.kind === 'goAll' && child.startedAt <= since && since <= endOf(child))
 }
 /** Returns the groups and the actor that a goroutine must not outlive. */
 export function ownersOf(span: Span): Span[] {
@@ -64,7 +55,7 @@ export function mayBeCancelled(span: Span | undefined): boolean {
     return true
   if (
     span.kind === 'go' &&
-    ancestorsOf(span).some(one => ('isNamed' in one.step || one.step.do === 'job') && hasFailedInJob(one))
+    ancestorsOf(span).some(one => ['worker', 'once', 'job'].includes(one.step.do) && hasFailedInJob(one))
   )
     return true
   return !isPlainTurn(span) && mayBeCancelled(span.parent)

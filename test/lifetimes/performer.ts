@@ -28,7 +28,6 @@ interface Init {
 }
 interface State extends Init {
   span: number
-  isFinished: boolean
   lock?: HeldLock
 }
 type Ctx = Context<State, keyof Performer | 'delivered'>
@@ -43,7 +42,7 @@ export const routine: Environment['routine'] = goroutine(
     const history = History.current
     const [parent, step] = [history.spans[parentId]!, history.steps[index]!]
     const state = parent.kind === 'state' ? parent : parent.state
-    const env = { ctx, handles, routine }
+    const env: Environment = { ctx, handles, routine, isGoroutine: true }
     try {
       await history.run(history.begin('goroutine', step, parent, { node: nodeOf(ctx), version, state }), async span => {
         if (rows) await rows.send(0)
@@ -102,9 +101,7 @@ function begin(ctx: Ctx, index: number): void {
   const step = steps[index] as StepOf<'worker' | 'once'>
   const actors = { ...state.handles.actors, [(steps[state.step] as StepOf<'spawn'>).actor]: selfOf(ctx) }
   const start = startOf({ ctx, handles: { ...state.handles, actors }, routine }, step, spans[state.span]!)
-  if (History.current.isExplicit) ctx.go(start, { localName: step.do, kind: step.do === 'once' ? 'job' : 'service' })
-  else if (step.isNamed) ctx.go(start, { localName: step.do, restart: 'restarts' in step })
-  else if (step.do === 'worker' || !state.isFinished) ctx.go(start)
+  ctx.go(start, { localName: step.do, kind: step.do === 'once' ? 'job' : 'service' })
 }
 
 function handle(ctx: Ctx, ask: number, handles: Handles): Promise<void> {
@@ -125,7 +122,7 @@ function handle(ctx: Ctx, ask: number, handles: Handles): Promise<void> {
 
 const definition = {
   version,
-  state: (init: Init): State => ({ ...init, span: -1, isFinished: false }),
+  state: (init: Init): State => ({ ...init, span: -1 }),
   upgrade: (_from: number, old: State) => old,
   started,
   handlers: {
@@ -134,14 +131,10 @@ const definition = {
     cancellable: handle,
     reading: handle,
     delivered: (_ctx: Ctx, piped: number) => void History.current.spans[piped]!.deliveries++,
-    finished(ctx: Ctx, job: number) {
-      const span = History.current.spans[job]!
-      span.deliveries++
-      if (span.state!.id === ctx.state.span) ctx.state.isFinished = true
-    },
-    rows(ctx: Ctx, count: number, ms: number) {
+    finished: (_ctx: Ctx, job: number) => void History.current.spans[job]!.deliveries++,
+    rows(ctx: Ctx, count: number, ms: number, isProduced: boolean) {
       const origin = { state: ctx.state.span, node: nodeOf(ctx) }
-      if (History.current.isExplicit) return { rows: ctx.produce<number>(out => produce(out, count, ms)), ...origin }
+      if (isProduced) return { rows: ctx.produce<number>(out => produce(out, count, ms)), ...origin }
       const rows = ctx.channel<number>({ capacity: count })
       ctx.go(produce(rows.sender, count, ms))
       return { rows: rows.receiver, ...origin }

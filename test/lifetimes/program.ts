@@ -14,11 +14,11 @@ type Operation =
   | { do: 'receive' | 'select' | 'send' | 'throw' | 'pipe' | 'shield' }
   | { do: 'lock'; kind: LockKind; form: 'using' | 'acquire' }
   /** Runs `body`, and then cleans up, whether that has failed or not. */
-  | { do: 'finally'; cleanup: 'send' | 'sleep' | 'lock' }
+  | { do: 'finally'; cleanup: 'send' | 'sleep' | 'lock'; isShielded: boolean }
   /** With `isShared`, the turns of an actor await one promise, as with a cache. */
   | { do: 'ask'; actor: number; handler: Handler; abortAfter?: number; isShared?: true }
-  /** Reads a streamed reply to its end. */
-  | { do: 'stream'; actor: number; rows: number; ms: number }
+  /** Reads a streamed reply to its end. It comes from `produce`, or from a goroutine with a plain channel. */
+  | { do: 'stream'; actor: number; rows: number; ms: number; isProduced: boolean }
   /** Reads a producer that sends one row before `body` and one after it. With `hidesStop`, it returns if it is stopped. */
   | { do: 'produce'; on?: Location; hidesStop: boolean; readerBreaks: boolean }
   /** Starts a supervised job, under a name of its own or in its actor's one queue, and does not wait for it. */
@@ -27,10 +27,10 @@ type Operation =
   /** Each step of `body` is a `member`. */
   | { do: 'goAll'; on?: Location; limit?: number; abortAfter?: number }
   | { do: 'member' }
-  /** A goroutine that repeats `body` until its signal aborts. Between two jobs it sleeps, or waits for a value. */
-  | { do: 'worker'; idle: number | 'receive'; isNamed?: boolean; restarts?: true; isBegunByHandler?: true }
-  /** A goroutine that `started` begins for one job. Without a name, `started` first checks whether that is done. */
-  | { do: 'once'; isNamed?: boolean }
+  /** A service that repeats `body` until its signal aborts. Between two jobs it sleeps, or waits for a value. */
+  | { do: 'worker'; idle: number | 'receive'; isBegunByHandler?: true }
+  /** A job that `started` begins. */
+  | { do: 'once' }
   /** `started` acquires a lock for the state. */
   | { do: 'keep'; kind: LockKind; hasOwner?: true }
   | { do: 'crash' | 'stop'; actor: number }
@@ -51,8 +51,6 @@ export interface Program {
   /** With 0, the program is one process, and no cluster. */
   readonly nodes: number
   readonly capacity: number
-  /** If true, each named goroutine has a `kind`, each cleanup has a shield, and each stream comes from `produce`. */
-  readonly isExplicit?: boolean
   readonly body: Step[]
 }
 

@@ -1,61 +1,42 @@
 // Random programs keep the promises of checks.ts. SEEDS says how many run; main.ts explains single seeds.
-import { describe, expect, test } from 'vitest'
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
 import { seedsFrom } from '../harness/first-seed.ts'
 import { execute } from './execute.ts'
 import { generate } from './generate.ts'
-import type { Step } from './program.ts'
+import type { Program, Step } from './program.ts'
 import { executePipeline } from './pipelines/execute.ts'
 import { generatePipeline } from './pipelines/generate.ts'
 import { explain, explainPipeline, rulesBrokenIn } from './search.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 300)
-/** Seeds that have shown faults. They always run. */
-const KNOWN_SEEDS = {
-  named: [
-    95, // a cancelled handler must stop waiting on a channel
-    229, // one caller's abort must not restart an actor whose turns share an ask
-    298, // a sleeping goroutine must not delay a leave
-    386, // the cleanup of a stopped goroutine must work
-    391, // a node that no longer uses a channel must not fail it by leaving
-    477, // a stopped goroutine must cancel the handler that it awaits
-    553, // a finished job of `started` must not run again
-    624, // a restarted actor must not fail on its own earlier lock
-    29_502_018, // an unnamed job whose child ends after a leave's waiting time must not run again
-    22_077_340, // the ask of a goroutine that was stopped during a failed goAll is cleanup
-    130,
-    150,
-    232,
-    379,
-    462,
-    925,
-    972,
-    1_645,
-    2_214,
-    4_354,
-    4_753,
-  ],
-  explicit: [48, 89, 137, 969, 2_989, 4_782, 13_943_358, 24_555_221, 26_803_166, 26_803_174, 16_825_114],
-  pipelines: [
-    355, // a stage's prefetched values overfill its input when it returns them
-    10, // a request reaches a source that loops over its service's input, if its reader has no signal
-    882, // a retiring thread that ends during a leave is not lost
-    2_188, // a service's next start must not overtake the prefetched values that it has returned
-    7, // an upgrade must not cut a stage that runs on another thread than its service
-    35,
-  ],
+/** Programs that have shown faults, one a line. They always run, whatever the generator makes of their seeds today. */
+const KNOWN_PROGRAMS = readFileSync(new URL('./known-programs.jsonl', import.meta.url), 'utf8')
+  .trim()
+  .split('\n')
+  .map(line => JSON.parse(line) as Program)
+/** The seeds of pipelines that have shown faults. */
+const KNOWN_PIPELINES = [
+  355, // a stage's prefetched values overfill its input when it returns them
+  10, // a request reaches a source that loops over its service's input, if its reader has no signal
+  882, // a retiring thread that ends during a leave is not lost
+  2_188, // a service's next start must not overtake the prefetched values that it has returned
+  7, // an upgrade must not cut a stage that runs on another thread than its service
+  35,
+]
+
+async function expectRulesKept(program: Program): Promise<void> {
+  const [rule] = rulesBrokenIn(await execute(program))
+  expect(rule && (await explain(program, rule))).toBeUndefined()
 }
 
-describe.for(['named', 'explicit'] as const)('in the %s style', style => {
-  const seeds = new Set([...KNOWN_SEEDS[style], ...seedsFrom(1, SEEDS)])
+test.for(KNOWN_PROGRAMS)('the known program $seed keeps the rules of lifetimes', program => expectRulesKept(program))
 
-  test.for([...seeds])('the program of seed %i keeps the rules of lifetimes', async seed => {
-    const program = generate(seed, style)
-    const [rule] = rulesBrokenIn(await execute(program))
-    expect(rule && (await explain(program, rule))).toBeUndefined()
-  })
-})
+test.for([...seedsFrom(1, SEEDS)])('the program of seed %i keeps the rules of lifetimes', seed =>
+  expectRulesKept(generate(seed)),
+)
 
-test.for([...new Set([...KNOWN_SEEDS.pipelines, ...seedsFrom(1, SEEDS)])])(
+test.for([...new Set([...KNOWN_PIPELINES, ...seedsFrom(1, SEEDS)])])(
   'the pipeline of seed %i loses no job or call',
   async seed => {
     const pipeline = generatePipeline(seed)
@@ -79,7 +60,7 @@ test('a key that its own job wakes after the final stop is not taken for a leake
     { do: 'spawn', actor: 0, hasStopping: false, body: [{ do: 'keep', kind: 'mutex' }, job] },
     { do: 'at', ms: 500, body: [{ do: 'stop', actor: 0 }] },
   ]
-  const history = await execute({ seed: 1, nodes: 0, capacity: 0, isExplicit: true, body })
+  const history = await execute({ seed: 1, nodes: 0, capacity: 0, body })
   expect(history.violations).toEqual([])
   expect(history.statesOf(0)).toHaveLength(3)
 })

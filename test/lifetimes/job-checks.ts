@@ -11,7 +11,6 @@ const partsOf = ({ children }: Span): Span[] =>
 
 /** Each job completes exactly once, or is reported. Those of a queue run one at a time. */
 export function checkJobs(history: History): void {
-  if (!history.isExplicit) return
   for (const state of history.spans.filter(({ kind }) => kind === 'state')) {
     const starts = state.children.filter(isStart)
     for (const start of starts) checkRuns(history, state, start.children, start)
