@@ -191,7 +191,11 @@ let sleep: (ms: number) => Promise<void>
 const writing = goroutine(import.meta, 'writing', () => sleep(1_000))
 const cleaningUp = {
   'its stopping hook': behavior(import.meta, { name: 'flusher', ...definition, stopping: () => sleep(1_000) }),
-  'its goroutine': behavior(import.meta, { name: 'writer', ...definition, started: ctx => void ctx.go(writing()) }),
+  'its goroutine': behavior(import.meta, {
+    name: 'writer',
+    ...definition,
+    started: ctx => void ctx.go(writing(), { localName: 'write', kind: 'job' }),
+  }),
 }
 
 test.for([

@@ -24,7 +24,7 @@ export const restarter = behavior(import.meta, {
   name: 'restarter',
   checkpoint: 'turn',
   state: () => ({ task: undefined as RelayTask | undefined }),
-  started: ctx => void (ctx.state.task = ctx.go(relay())),
+  started: ctx => void (ctx.state.task = ctx.go(relay(), { localName: 'relay', kind: 'job' })),
   handlers: { task: ctx => ctx.state.task! },
 })
 
@@ -115,7 +115,7 @@ test('the threads of a task and of its goroutine both close its mailbox, without
 })
 
 test.each([0, 1, 2])(
-  'a task of `started` in the state is adopted, and its copy from after %i moves works',
+  'a job of `started` runs once, and the copy of its task from after %i moves works',
   async before => {
     for (const seed of SEEDS) {
       starts = 0

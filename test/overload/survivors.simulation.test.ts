@@ -115,7 +115,7 @@ describe('an actor whose started hook meets overload', () => {
     state: (busy: Busy) => ({ busy, visits: 0 }),
     async started(ctx, why) {
       calls.hooks.push(`started: ${why}`)
-      ctx.go(loop(), { on: thread(0) })
+      ctx.go(loop(), { localName: 'loop', kind: 'service' })
       if (why === 'revived') ctx.every(1_000, 'tick')
       if (why === 'revived') ctx.spawn(helper)
       await ctx.state.busy.ask.work()

@@ -7,6 +7,7 @@ import { counter, mergeable } from '@troupe/ring/mergeable'
 import { beforeEach, expect, test } from 'vitest'
 
 const KEYS = ['p', 'q', 'r', 's', 't', 'u']
+const SERVICE = { localName: 'loop', kind: 'service' } as const
 let loops = 0
 beforeEach(() => void (loops = 0))
 
@@ -32,7 +33,7 @@ const poller = behavior(import.meta, {
   name: 'poller',
   state: () => ({}),
   started(ctx) {
-    const task = ctx.go(loop())
+    const task = ctx.go(loop(), SERVICE)
     ctx.signal.addEventListener('abort', () => void task.stop())
     ctx.pipe(aborted(ctx.signal), 'wake')
   },
@@ -85,7 +86,7 @@ const starter = behavior(import.meta, {
   started(ctx, why) {
     if (ctx.state === 'once' && why === 'moved') return
     const changing = ctx.state === 'with a channel' ? ctx.channel() : ctx.state === 'with other arguments' && ctx.now()
-    const task = ctx.go(loop({ self: ctx.self, changing }))
+    const task = ctx.go(loop({ self: ctx.self, changing }), SERVICE)
     if (ctx.state === 'with its result') void task.done
     if (ctx.state === 'with its mailbox') void task.mailbox
     if (ctx.state === 'until aborted') ctx.signal.addEventListener('abort', () => void task.stop())
@@ -95,20 +96,20 @@ const starter = behavior(import.meta, {
 const caller = behavior(import.meta, {
   name: 'caller',
   state: () => ({}),
-  started: ctx => void ctx.go(loop(ctx.self)),
+  started: ctx => void ctx.go(loop(ctx.self), SERVICE),
   handlers: { wake() {} },
 })
 const mergingCaller = behavior(import.meta, {
   name: 'merging caller',
   state: () => mergeable({ count: counter() }),
-  started: ctx => void ctx.go(loop(ctx.self)),
+  started: ctx => void ctx.go(loop(ctx.self), SERVICE),
   handlers: { wake() {} },
 })
 const mergingPoller = behavior(import.meta, {
   name: 'merging poller',
   state: () => mergeable({ count: counter() }),
   started(ctx) {
-    const task = ctx.go(wait())
+    const task = ctx.go(wait(), SERVICE)
     ctx.signal.addEventListener('abort', () => void task.stop())
   },
   handlers: { add: ctx => ctx.state.count.add(1) },
@@ -203,25 +204,23 @@ test('an actor with checkpoints resumes after a leave has cut its turn', () =>
     expect([await ref.ask.add(), await witness.ask.add()]).toEqual([3, 2])
   }))
 
-test.for<[Way, number]>([
-  ['always', 1],
-  ['once', 1],
-  ['until aborted', 1],
-  ['with other arguments', 3],
-  ['with a channel', 3],
-  ['with its result', 1],
-  ['with its mailbox', 3],
-])('a move keeps the goroutine of started(), or reports that it runs twice: %s', ([way, copies]) =>
+test.for<Way>([
+  'always',
+  'once',
+  'until aborted',
+  'with other arguments',
+  'with a channel',
+  'with its result',
+  'with its mailbox',
+])('a move doubles no service of started(), and leaves the goroutines of handlers running: %s', way =>
   onNodes(async (a, _b, reports) => {
     const ref = await a.spawn(starter, way)
     for (const name of ['b', 'c']) {
       await ref.ask.go()
       await ref.move(node(name))
     }
-    await a.sleep(100)
-    expect(loops).toBe(copies + 2)
     await a.sleep(11_000)
-    expect(reports).toEqual(copies > 1 ? [expect.stringContaining("'loop' of 'starter' runs twice")] : [])
+    expect({ loops, reports }).toEqual({ loops: 3, reports: [] })
   }),
 )
 

@@ -38,7 +38,7 @@ const helper = goroutine(import.meta, 'helper', async (ctx, begun: Sender<null>)
     await begun.send(null)
     await ctx.sleep(ENDLESS_MS)
   } finally {
-    await ctx.sleep(30)
+    await ctx.shield(() => ctx.sleep(30))
     ledger.helpers--
   }
 })
@@ -55,7 +55,7 @@ const work = goroutine(import.meta, 'work', async (ctx, { id, ms, fails, helperO
     if (fails === true) throw new RangeError(`job ${id}`)
     return id * id
   } finally {
-    await ctx.sleep(20).catch(() => {}) // a cleanup that takes time
+    await ctx.shield(() => ctx.sleep(20)) // a cleanup that takes time
     ledger.running--
   }
 })
@@ -72,7 +72,7 @@ async function runGroup(scope: Pick<Scope, 'goAll'>, jobs: Job[], options: GoAll
 }
 const starter = goroutine(import.meta, 'starter', async (ctx, jobs: Job[], options: GoAllOptions) => {
   await runGroup(ctx, jobs, options)
-  await ctx.sleep(1) // A stop that the group has taken must not reject this cleanup, too.
+  await ctx.shield(() => ctx.sleep(1))
 })
 const outer = goroutine(import.meta, 'outer', async (ctx, jobs: Job[], options: GoAllOptions) => {
   await ctx.goAll([starter(jobs, options)], { on: thread(3) })

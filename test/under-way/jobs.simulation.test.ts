@@ -32,7 +32,7 @@ const consumer = behavior(import.meta, {
   state: () => ({}),
   handlers: {
     begin: (ctx, jobs: Receiver<number>, book: Ref<typeof ledger>) =>
-      void ctx.go(consume(jobs, book), { localName: 'consume', restart: true }),
+      void ctx.go(consume(jobs, book), { localName: 'consume', kind: 'service' }),
   },
 })
 

@@ -19,7 +19,9 @@ const keeper = behavior(import.meta, {
   state: () => ({ tasks: [] as unknown[] }),
   started(ctx) {
     states.push(new WeakRef(ctx.state))
-    const tasks = (ctx.state.tasks = [ctx.go(nap()), ctx.go(nap(), { localName: 'nap' })])
+    const tasks = (ctx.state.tasks = (['job', 'service'] as const).map(kind =>
+      ctx.go(nap(), { localName: kind, kind }),
+    ))
     oldTasks.push(tasks)
     for (const { done } of tasks) done.catch(ignore)
   },

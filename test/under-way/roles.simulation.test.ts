@@ -15,7 +15,11 @@ const endless = goroutine(import.meta, 'endless', async (ctx: GoContext) => {
   ctx.signal.addEventListener('abort', () => note('signal'))
   await ctx.sleep(3_600_000).catch(() => note('stopped'))
 })
-const parts = { state: () => ({}), started: (ctx: Context<object>) => void onStarted?.(ctx), handlers: { wake() {} } }
+const parts = {
+  state: () => ({}),
+  started: (ctx: Context<object>) => void onStarted?.(ctx),
+  handlers: { wake() {}, go: (ctx: Context<object>) => void ctx.go(endless()) },
+}
 const owner = behavior(import.meta, { name: 'owner', ...parts })
 const noted = behavior(import.meta, { name: 'noted', ...parts, stopping: (_ctx, why) => note(why) })
 
@@ -28,8 +32,8 @@ const ROLES: Record<string, (sim: Simulation) => unknown> = {
   'actor with work': spawning(noted, ctx => ctx.pipe(new Promise<void>(() => {}), 'wake')),
   key: async sim => (await sim.spawn(sharded(noted, { shards: 1 }))).at('k').ask.wake(),
   service: spawning(noted, ctx => pinToNode(ctx)),
-  'supervised goroutine': spawning(owner, ctx => ctx.go(endless(), { localName: 'work' })),
-  'unnamed goroutine': spawning(owner, ctx => ctx.go(endless())),
+  'supervised goroutine': spawning(owner, ctx => ctx.go(endless(), { localName: 'work', kind: 'service' })),
+  'unnamed goroutine': async sim => (await spawning(owner)(sim)).ask.go(),
   'goroutine of the program': sim => void sim.go(endless(), ON_WORKER),
 }
 const OPERATIONS: Record<string, (sim: Simulation) => Promise<unknown>> = {

@@ -45,7 +45,6 @@ const parts = {
 const owner = behavior(import.meta, { name: 'owner', ...parts, stopping: () => void onStopping?.() })
 const saved = behavior(import.meta, { name: 'saved', ...parts, checkpoint: 'turn' })
 const plain = behavior(import.meta, { name: 'plain', ...parts })
-const tidy = behavior(import.meta, { name: 'tidy', ...parts, stopping() {} })
 type Owner = Ref<typeof owner>
 function inHandler<T>(ref: Pick<Owner, 'ask'>, handler: (ctx: Ctx) => T): Promise<Awaited<T>> {
   onCall = handler
@@ -68,8 +67,8 @@ const invoice = counted(async (ctx, ms) => {
   await ctx.sleep(ms as number)
   return ++completed
 })
-const NAMED = { localName: 'work' }
-const STARTED_AGAIN: unknown = expect.stringMatching(/and starts again.*task\.stop\(\).*localName/)
+const SERVICE = { localName: 'work', kind: 'service' } as const
+const JOB = { localName: 'work', kind: 'job' } as const
 
 interface Stage {
   readonly cluster: SimulatedNodes
@@ -105,13 +104,13 @@ const DISTURBANCES: Record<string, (stage: Stage, ref: Owner) => Promise<unknown
   'an upgrade': ({ cluster }) => cluster.system('b').upgrade(UNRELATED_MODULE),
 }
 const once =
-  (body: Body): typeof onStarted =>
+  (body: Body, options: typeof SERVICE | typeof JOB = SERVICE): typeof onStarted =>
   (ctx, why) =>
-    why === 'spawned' && ctx.go(call(body), NAMED)
+    why === 'spawned' && ctx.go(call(body), options)
 const ENDLESS: Record<string, typeof onStarted> = {
-  'started begins with changing arguments': ctx => ctx.go(call(poll, ctx.channel()), NAMED),
+  'started begins with changing arguments': ctx => ctx.go(call(poll, ctx.channel()), SERVICE),
   "is stopped with its actor's signal": ctx => {
-    const task = ctx.go(call(poll), NAMED)
+    const task = ctx.go(call(poll), SERVICE)
     ctx.signal.addEventListener('abort', () => void task.stop())
   },
   'returns when stopping closes its channel': ctx => {
@@ -122,7 +121,7 @@ const ENDLESS: Record<string, typeof onStarted> = {
         counted((_, from) => (from as typeof quit).receive()),
         quit,
       ),
-      NAMED,
+      SERVICE,
     )
   },
   'combines its signal only after the abort': once(
@@ -133,14 +132,14 @@ const ENDLESS: Record<string, typeof onStarted> = {
   ),
   'is begun only once': once(poll),
   'a handler begins': ctx => {
-    onCall = ctx => void ctx.go(call(poll), NAMED)
+    onCall = ctx => void ctx.go(call(poll), SERVICE)
     ;(ctx.self as unknown as Owner).tell.call()
   },
-  'a goroutine on another node begins': ctx =>
-    ctx.go(
-      call(async ctx => void ctx.go(call(poll), NAMED)),
-      { on: node('a') },
-    ),
+  'a goroutine on another node begins': ctx => {
+    const begin: Body = async ctx => void ctx.go(call(poll), SERVICE)
+    onCall = ctx => void ctx.go(call(begin), { on: node('a') })
+    ;(ctx.self as unknown as Owner).tell.call()
+  },
   'runs below a supervised starter': once(async ctx => void ctx.go(call(async ctx => void ctx.go(call(poll))))),
   'runs in a group': once(ctx => ctx.goAll([call(poll)], { on: thread(0) })),
   'waits with its signal': once(counted(ctx => ctx.mailbox.receive({ signal: ctx.signal }))),
@@ -176,7 +175,7 @@ test.for(Object.keys(ENDLESS).flatMap(work => Object.keys(DISTURBANCES).map(how 
 test.for(Object.keys(DISTURBANCES))('a job of started completes once, whenever it ends during %s', async how => {
   for (const ms of [0, 100, 101, 102, 103, 104, 106, 108, 112, 120, 150, 900])
     await staged(async stage => {
-      const ref = await stage.spawn(ctx => ctx.state.tasks.push(ctx.go(call(invoice, ms), NAMED)))
+      const ref = await stage.spawn(ctx => ctx.state.tasks.push(ctx.go(call(invoice, ms), JOB)))
       await stage.a.sleep(100)
       await DISTURBANCES[how]!(stage, ref)
       const tasks = await inHandler(ref, ctx => ctx.state.tasks)
@@ -184,59 +183,25 @@ test.for(Object.keys(DISTURBANCES))('a job of started completes once, whenever i
     }, ms)
 })
 
-test.for(Object.keys(DISTURBANCES))(
-  'an unnamed job of an actor with an empty stopping hook completes once in %s',
-  how =>
-    staged(async stage => {
-      const ref = await stage.spawn(ctx => ctx.go(call(invoice, 2_000)), tidy)
-      await stage.a.sleep(100)
-      await DISTURBANCES[how]!(stage, ref)
-      await stage.a.sleep(5_000)
-      expect(completed).toBe(1)
-    }),
-)
-
-test.for(['stopping', 'listener'])(
-  'an unnamed goroutine that a variable set in a %s has ended starts again, with a warning',
-  where =>
-    staged(async ({ a, spawn, reports }) => {
-      let moves = 0
-      const loop: Body = async ctx => {
-        starts++
-        const atStart = moves
-        const hasMoved = () => moves > atStart
-        while (!hasMoved()) await ctx.sleep(1_000)
-      }
-      onStopping = () => moves++
-      const started = (ctx: Ctx): void => {
-        ctx.go(call(loop))
-        if (where === 'listener') ctx.signal.addEventListener('abort', () => moves++)
-      }
-      const ref = await spawn(started, where === 'listener' ? saved : owner)
-      await a.sleep(100).then(() => ref.move(node('c')))
-      await a.sleep(2_000)
-      expect([starts, reports.splice(0)]).toEqual([2, [STARTED_AGAIN]])
-    }),
-)
-
-test('an unnamed job of a persistent actor without a stopping hook completes once in a leave, without a warning', () =>
+test('a job of a persistent actor completes once in a leave, without a warning', () =>
   staged(async ({ a, cluster }) => {
-    onStarted = ctx => ctx.go(call(invoice, 3_000))
+    onStarted = ctx => ctx.go(call(invoice, 3_000), JOB)
     const group = await a.spawn(sharded(persistent(plain), { shards: 6 }))
     for (const key of 'pqrs') await group.at(key).ask.node()
     await Promise.all([cluster.leave('b'), cluster.leave('c'), a.sleep(8_000)])
     expect(completed).toBe(4)
   }))
 
-test.for(['goroutine', 'handler'])(
-  'the log warns if a move doubles an unnamed worker that started begins through a %s',
+test.for(['a handler', 'produce'])(
+  'the log warns if a move doubles an unnamed worker that started begins through %s',
   by =>
     staged(async ({ a, spawn, reports }) => {
+      const kept: unknown[] = [] // a stream that is collected stops its producer
       onCall = ctx => void ctx.go(call(poll))
       const ref = await spawn(ctx =>
-        by === 'handler'
+        by === 'a handler'
           ? (ctx.self as unknown as Owner).tell.call()
-          : ctx.go(call(async ctx => void ctx.go(call(poll)))),
+          : kept.push(ctx.produce(out => call(poll, out))),
       )
       await a.sleep(100).then(() => ref.move(node('c')))
       await a.sleep(11_000)
@@ -244,23 +209,22 @@ test.for(['goroutine', 'handler'])(
     }),
 )
 
-test.for([NAMED, {}])('a job that completes although a leave has cut it is not repeated: %j', options =>
+test('a job that completes although a leave has cut it is not repeated', () =>
   staged(async ({ a, cluster, spawn, reports }) => {
     onCall = ctx => ctx.go(call(invoice, 2_300)).done
     onStarted = () => {}
     await a.spawn(owner, undefined, { name: 'biller' })
     const bill: Body = async ctx => await (await ctx.lookup(owner, 'biller'))!.ask.call()
-    await spawn(ctx => ctx.go(call(bill), options), plain)
+    await spawn(ctx => ctx.go(call(bill), JOB), plain)
     await cluster.leave('b', { deadline: 4_000 })
     await a.sleep(5_000)
     expect([completed, reports.splice(0)]).toEqual([1, [expect.stringContaining('was cut')]])
-  }),
-)
+  }))
 
-test('an unnamed goroutine starts again if it returns because its worker has made way', () =>
+test('a service starts again if it returns because its worker has made way', () =>
   staged(async ({ a, cluster, spawn }) => {
     const starter: Body = ctx => ctx.go(call(poll)).done
-    await spawn(ctx => ctx.go(call(starter)))
+    await spawn(ctx => ctx.go(call(starter), SERVICE))
     await cluster.leave('b', { deadline: 4_000 })
     await a.sleep(1_000)
     expect([starts, running]).toEqual([2, 1])
@@ -276,17 +240,17 @@ const STARTERS: Record<string, Body> = {
     await child.stop()
   },
 }
-test.for(Object.keys(STARTERS))('an unnamed job completes once if %s ends after the waiting time of a leave', which =>
+test.for(Object.keys(STARTERS))('a leave lets a job complete once, with %s', which =>
   staged(async ({ a, cluster, spawn }) => {
-    await spawn(ctx => ctx.go(call(STARTERS[which]!)), plain)
-    await cluster.leave('b', { deadline: 4_000 })
+    await spawn(ctx => ctx.go(call(STARTERS[which]!), JOB), plain)
+    await cluster.leave('b', { deadline: 6_000 })
     await a.sleep(5_000)
     expect([starts, completed]).toEqual([1, 1])
   }),
 )
 
 test.for(['its worker on another node', "its worker's worker", 'a worker that it does not await'])(
-  'an unnamed goroutine that returns starts again if %s has made way',
+  'a service that returns starts again if %s has made way',
   which =>
     staged(async ({ a, cluster, spawn }) => {
       const near: Body = ctx => ctx.go(call(poll)).done
@@ -294,9 +258,9 @@ test.for(['its worker on another node', "its worker's worker", 'a worker that it
         if (which.includes('another node')) return await ctx.go(call(poll), { on: node('c') }).done
         if (which.includes("worker's")) return await ctx.go(call(near)).done
         ctx.go(call(poll), { on: node('c') })
-        return await ctx.sleep(2_050)
+        return await ctx.sleep(1_000)
       }
-      await spawn(ctx => ctx.go(call(starter)), plain)
+      await spawn(ctx => ctx.go(call(starter), SERVICE), plain)
       await cluster.leave('b', { deadline: 4_000 })
       await a.sleep(1_000)
       expect([starts, running]).toEqual([2, 1])
@@ -306,19 +270,19 @@ test.for(['its worker on another node', "its worker's worker", 'a worker that it
 test('a second call joins the running goroutine, and starts a new one after its end or its stop', () =>
   staged(async ({ spawn, a, reports }) => {
     const ref = await spawn()
-    const twice = (ctx: Ctx) => Promise.all([10, 20].map(ms => ctx.go(call(invoice, ms), NAMED).done))
+    const twice = (ctx: Ctx) => Promise.all([10, 20].map(ms => ctx.go(call(invoice, ms), JOB).done))
     expect([await inHandler(ref, twice), await inHandler(ref, twice)]).toEqual([
       [1, 1],
       [2, 2],
     ])
     expect(reports.splice(0)).toEqual([expect.stringContaining('pass queue: true')])
     await inHandler(ref, ctx =>
-      ctx.go(call(counted(ctx => ctx.sleep(1e9).finally((): unknown => ctx.sleep(500)))), NAMED),
+      ctx.go(call(counted(ctx => ctx.sleep(1e9).finally((): unknown => ctx.shield(() => ctx.sleep(500))))), SERVICE),
     )
     await a.sleep(10)
     const task = await inHandler(ref, ctx => {
-      void ctx.go(call(poll), NAMED).stop()
-      return ctx.go(call(invoice, 10), NAMED)
+      void ctx.go(call(poll), SERVICE).stop()
+      return ctx.go(call(invoice, 10), JOB)
     })
     await ref.move(node('c'))
     expect([await task.done, mostRunning]).toEqual([3, 1])
@@ -334,7 +298,7 @@ test('the mailbox, done and stop of a task serve all runs', () =>
         )
     })
     const ref = await spawn()
-    const task = await inHandler(ref, ctx => ctx.go(call(read), NAMED))
+    const task = await inHandler(ref, ctx => ctx.go(call(read), SERVICE))
     const ended = task.done.catch((error: { code: string }) => error.code)
     for (const n of [1, 2, 3]) await task.mailbox.send(n)
     await cluster.leave('b')
@@ -342,7 +306,7 @@ test('the mailbox, done and stop of a task serve all runs', () =>
       ref,
       ctx =>
         ctx.go(
-          call(ctx => ctx.go(call(read), NAMED).mailbox.send(4)),
+          call(ctx => ctx.go(call(read), SERVICE).mailbox.send(4)),
           { on: node('a', 0) },
         ).done,
     )
@@ -361,7 +325,7 @@ test('a goroutine follows its actor although another module defines one of the s
     const ref = await spawn()
     const announced = await inHandler(ref, ctx => {
       const { sender, receiver } = ctx.channel<string>({ capacity: 2 })
-      ctx.go(namesake(sender), NAMED)
+      ctx.go(namesake(sender), SERVICE)
       return receiver
     })
     await announced.receive()
@@ -376,16 +340,16 @@ test('restart repeats a fault with backoff and without a limit, but not a refusa
     const times: number[] = []
     const flaky: Body = ctx => Promise.reject(times.push(ctx.now()) < 10 ? new Error('down') : Declined())
     const error = await inHandler(await spawn(), ctx =>
-      ctx.go(call(flaky), { ...NAMED, restart: true }).done.catch(Declined.is),
+      ctx.go(call(flaky), { ...JOB, restart: true }).done.catch(Declined.is),
     )
     const pauses = times.slice(1).map((time, at) => Math.round((time - times[at]!) / 10) * 10)
     expect([error, pauses]).toEqual([true, [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000]])
     expect(reports.splice(0)).toEqual(pauses.map(() => 'restart: Error: down'))
   }))
 
-test('without restart, a failed goroutine runs again after a restart of its actor, but not after a move', () =>
+test('without restart, a failed job runs again after a restart of its actor, but not after a move', () =>
   staged(async ({ spawn, a, reports }) => {
-    const ref = await spawn(ctx => ctx.go(call(counted(() => Promise.reject(new Error('down')))), NAMED))
+    const ref = await spawn(ctx => ctx.go(call(counted(() => Promise.reject(new Error('down')))), JOB))
     await a.sleep(100).then(() => ref.move(node('c')))
     await a.sleep(100)
     await expect(inHandler(ref, () => Promise.reject(new Error('bug')))).rejects.toThrow('bug')
@@ -395,7 +359,12 @@ test('without restart, a failed goroutine runs again after a restart of its acto
 
 test('a move does not cut a long job, which starts again if its node is lost', () =>
   staged(async ({ spawn, a, cluster, reports }) => {
-    const ref = await spawn(once(counted(ctx => ctx.mailbox.receive())))
+    const ref = await spawn(
+      once(
+        counted(ctx => ctx.mailbox.receive()),
+        JOB,
+      ),
+    )
     await ref.move(node('c'))
     await a.sleep(35_000)
     expect([starts, reports]).toEqual([1, []])
@@ -406,8 +375,8 @@ test('a move does not cut a long job, which starts again if its node is lost', (
 
 test('a checkpoint brings back endless work after the loss of a thread, but not a completed job', () =>
   staged(async ({ spawn, a, cluster }) => {
-    const ref = await spawn(ctx => ctx.go(call(invoice, 100), { localName: 'job' }), saved)
-    await inHandler(ref, ctx => void ctx.go(call(counted(ctx => ctx.mailbox.receive())), NAMED))
+    const ref = await spawn(ctx => ctx.go(call(invoice, 100), { ...JOB, localName: 'job' }), saved)
+    await inHandler(ref, ctx => void ctx.go(call(counted(ctx => ctx.mailbox.receive())), SERVICE))
     await a.sleep(500)
     cluster
       .system('b')
@@ -437,12 +406,12 @@ test('a goroutine whose mailbox is lost with a thread during a move starts again
 
 test('an actor forgets old outcomes, except for the tasks in its state and the names of started', () =>
   staged(async ({ spawn, a }) => {
-    const ref = await spawn(ctx => ctx.go(call(invoice, 1), NAMED))
+    const ref = await spawn(ctx => ctx.go(call(invoice, 1), JOB))
     const nap: Body = (ctx, n) => ctx.sleep(11_000 + (n as number)).then(() => n)
     const numbers = Array.from({ length: 300 }, (_, n) => n)
     const copies = await inHandler(
       ref,
-      ctx => (ctx.state.tasks = numbers.map(n => ctx.go(call(nap, n), { localName: `${n}` }))),
+      ctx => (ctx.state.tasks = numbers.map(n => ctx.go(call(nap, n), { ...JOB, localName: `${n}` }))),
     )
     await ref.move(node('c'))
     await a.sleep(12_000).then(() => ref.move(node('a')))
@@ -474,10 +443,10 @@ test.for(Object.entries(HOSTS))(
   ([, [count, open]]) =>
     staged(async ({ cluster, a }) => {
       onStarted = ctx => [
-        ctx.go(call(poll), NAMED),
+        ctx.go(call(poll), SERVICE),
         ctx.go(
           call(async () => completed++),
-          { localName: 'job' },
+          { ...JOB, localName: 'job' },
         ),
       ]
       await open(cluster.system('b'))
@@ -490,7 +459,7 @@ test.for(Object.entries(HOSTS))(
 const tally = behavior(import.meta, {
   name: 'tally',
   state: () => mergeable({ calls: counter() }),
-  started: ctx => void ctx.go(call(poll), NAMED),
+  started: ctx => void ctx.go(call(poll), SERVICE),
   handlers: { add: ctx => ctx.state.calls.add(1) },
 })
 
@@ -511,7 +480,7 @@ test('a persistent turn that is rolled back stops the goroutine that it has star
     onStarted = once(poll)
     const key = (await a.spawn(sharded(persistent(owner)))).at('p')
     const refused = inHandler(key, ctx => {
-      for (const localName of ['work', 'other']) ctx.go(call(poll), { localName })
+      for (const localName of ['work', 'other']) ctx.go(call(poll), { ...SERVICE, localName })
       throw new Error('bug')
     })
     await expect(refused).rejects.toThrow('bug')
@@ -519,14 +488,14 @@ test('a persistent turn that is rolled back stops the goroutine that it has star
     expect([running, reports.splice(0)]).toEqual([1, ['resume: Error: bug']])
   }))
 
-test.for([0, 1])('upgrades name a goroutine and give it new code without losing a job, on thread %i', on =>
+test.for([0, 1])('upgrades give a service new code without losing a job, on thread %i', on =>
   staged(async ({ a }) => {
     const urlOf = (version: number): URL => new URL(`./versions.ts?copy=named${on}&version=${version}`, import.meta.url)
-    const { namingWorker } = (await import(urlOf(1).href)) as typeof Versions
+    const { waitingWorker } = (await import(urlOf(1).href)) as typeof Versions
     const [jobs, finished] = [a.channel<number>({ capacity: 40 }), a.channel<number[]>({ capacity: 40 })]
     const numbers = Array.from({ length: 40 }, (_, n) => n)
     for (const job of numbers) await jobs.send(job)
-    await a.spawn(namingWorker, { jobs: jobs.receiver, finished: finished.sender }, { on: thread(on) })
+    await a.spawn(waitingWorker, { jobs: jobs.receiver, finished: finished.sender }, { on: thread(on) })
     for (const version of [2, 3, 4, 5, 6, 7]) await a.sleep(730).then(() => a.upgrade(urlOf(version)))
     await a.sleep(8_000)
     finished.close()
@@ -541,7 +510,7 @@ test.for([0, 1])('upgrades name a goroutine and give it new code without losing 
 test('a replaced thread ends although the task of an earlier started still waits there', () =>
   staged(async ({ a, cluster, spawn }) => {
     const ends: unknown[] = []
-    await spawn(ctx => ctx.go(call(poll), NAMED).done.catch((error: unknown) => ends.push(error)))
+    await spawn(ctx => ctx.go(call(poll), SERVICE).done.catch((error: unknown) => ends.push(error)))
     const startedAt = a.now()
     for (let upgrades = 0; upgrades < 6; upgrades++)
       await cluster
@@ -572,9 +541,9 @@ test('a list of waits shows the name', () =>
 
 test('go refuses a localName without an actor or with a place, and restart without a localName', () =>
   staged(async ({ a, spawn }) => {
-    expect(() => a.go(call(poll), NAMED)).toThrow('belongs to an actor')
+    expect(() => a.go(call(poll), SERVICE)).toThrow('belongs to an actor')
     await inHandler(await spawn(), ctx => {
-      expect(() => ctx.go(call(poll), { ...NAMED, on: thread(1) })).toThrow("there is no option 'on'")
+      expect(() => ctx.go(call(poll), { ...SERVICE, on: thread(1) })).toThrow("there is no option 'on'")
       expect(() => ctx.go(call(poll), { restart: true } as never)).toThrow('localName')
     })
   }))

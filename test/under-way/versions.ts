@@ -14,7 +14,7 @@ export const napper = behavior(import.meta, {
   state: () => ({ naps: 0 }),
   upgrade: (_from, old: { naps: number }) => old,
   started(ctx) {
-    const task = ctx.go(nap(1e9))
+    const task = ctx.go(nap(1e9), { localName: 'nap', kind: 'service' })
     ctx.signal.addEventListener('abort', () => void task.stop())
   },
   handlers: {
@@ -54,19 +54,18 @@ export const jobWorker = behavior(import.meta, {
   version,
   state: (channels: Jobs) => channels,
   upgrade: (_from, old: Jobs) => old,
-  started: ctx => void ctx.go(work(ctx.state)),
+  started: ctx => void ctx.go(work(ctx.state), { localName: 'work', kind: 'service' }),
   handlers: {},
 })
-/** Version 2 gives the goroutine a name. From version 7 on, only Troupe starts it again. */
-export const namingWorker = behavior(import.meta, {
-  name: `naming worker ${copy}`,
+/** Its hook waits for the service's task. From version 7 on, only Troupe starts the service again. */
+export const waitingWorker = behavior(import.meta, {
+  name: `waiting worker ${copy}`,
   version,
   state: (channels: Jobs) => channels,
   upgrade: (_from, old: Jobs) => old,
   started(ctx) {
-    if (version === 1) ctx.go(work(ctx.state))
-    else if (version < 7)
-      void ctx.go(work(ctx.state), { localName: 'work' }).done.then(
+    if (version < 7)
+      void ctx.go(work(ctx.state), { localName: 'work', kind: 'service' }).done.then(
         () => {},
         () => {},
       )
@@ -81,6 +80,6 @@ export const teamOwner = behavior(import.meta, {
   version,
   state: (jobs: Jobs) => jobs,
   upgrade: (_from, old: Jobs) => old,
-  started: ctx => void ctx.go(team(ctx.state)),
+  started: ctx => void ctx.go(team(ctx.state), { localName: 'team', kind: 'service' }),
   handlers: {},
 })

@@ -30,7 +30,7 @@ const client = behavior(import.meta, {
   }),
   started(ctx) {
     ctx.state.inbox ??= ctx.channel<string>({ capacity: 16 })
-    ctx.go(readPump(ctx.state.inbox.receiver, ctx.self as Ref<Reader>))
+    ctx.go(readPump(ctx.state.inbox.receiver, ctx.self as Ref<Reader>), { localName: 'read', kind: 'job' })
   },
   handlers: {
     inbox: ctx => ctx.state.inbox!.sender,

@@ -20,20 +20,17 @@ const crew = behavior(import.meta, {
     results,
     jobs: null as Channel<number> | null,
     quit: null as Channel<never> | null,
-    hasQuit: false,
   }),
   started(ctx) {
     const { state } = ctx
     const jobs = (state.jobs ??= ctx.channel<number>({ capacity: 2 }))
     const quit = (state.quit ??= ctx.channel<never>())
-    if (!state.hasQuit) for (const id of [1, 2, 3]) ctx.go(worker(id, jobs, quit, state.results))
+    for (const id of [1, 2, 3])
+      ctx.go(worker(id, jobs, quit, state.results), { localName: `worker ${id}`, kind: 'job' })
   },
   handlers: {
     submit: (ctx, job: number) => ctx.state.jobs!.send(job),
-    quit(ctx) {
-      ctx.state.hasQuit = true
-      ctx.state.quit!.close()
-    },
+    quit: ctx => ctx.state.quit!.close(),
   },
 })
 

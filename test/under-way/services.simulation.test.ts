@@ -1,4 +1,4 @@
-// A goroutine of `started` goes on through its actor's moves. Where it must end, it finishes its job first, or is reported.
+// A service of `started` follows its actor. Each run finishes its job before the next one starts, or is reported.
 import {
   behavior,
   type Channel,
@@ -22,16 +22,18 @@ import type * as Versions from './versions.ts'
 
 const JOBS = 60
 const JOB_MS = 200
+const SERVICE = { localName: 'work', kind: 'service' } as const
 let [starts, running, mostRunning] = [0, 0, 0]
 let done: number[] = []
 let results: unknown[] = []
-let task: Task<unknown, number>
+let task: Task<unknown>
 
-type Style = 'heeds its signal' | 'ignores its signal' | 'passes its signal on' | 'reads its mailbox'
+type Style = 'heeds its signal' | 'ignores its signal'
 interface Plan {
   readonly style: Style
   readonly jobs: Channel<number>
   readonly locks: Ref<LockServer>
+  readonly kind?: 'job'
   readonly workers?: number
   /** Starts the workers with `goAll`, on these places. */
   readonly groupOn?: readonly Place[]
@@ -43,13 +45,11 @@ const work = goroutine(import.meta, 'work', async (ctx, jobs: Receiver<number>, 
   starts++
   mostRunning = Math.max(mostRunning, ++running)
   try {
-    const from = style === 'reads its mailbox' ? (ctx.mailbox as Receiver<number>) : jobs
     for (;;) {
-      const job = await from.receive(style === 'ignores its signal' ? {} : { signal: ctx.signal })
+      const job = await jobs.receive(style === 'ignores its signal' ? {} : { signal: ctx.signal })
       if (job.done) return 'all done'
       await ctx.sleep(JOB_MS / 2)
       await mutex(locks, `job ${job.value}`).using(() => ctx.sleep(JOB_MS / 2))
-      if (style === 'passes its signal on') ctx.signal.throwIfAborted()
       done.push(job.value)
     }
   } finally {
@@ -64,9 +64,12 @@ const worker = behavior(import.meta, {
   name: 'worker',
   state: (plan: Plan) => plan,
   started(ctx) {
-    if (ctx.state.groupOn) return void ctx.go(crew(ctx.state))
+    if (ctx.state.groupOn) return void ctx.go(crew(ctx.state), SERVICE)
     for (let count = ctx.state.workers ?? 1; count > 0; count--)
-      task = ctx.go(work(ctx.state.jobs.receiver, ctx.state)) as typeof task
+      task = ctx.go(work(ctx.state.jobs.receiver, ctx.state), {
+        localName: `work ${count}`,
+        kind: ctx.state.kind ?? 'service',
+      })
     if (ctx.state.pipesResult) ctx.pipe(task.done, 'ended')
   },
   handlers: { ended: (_ctx, result: unknown) => void results.push(result) },
@@ -80,7 +83,7 @@ const quitter = goroutine(import.meta, 'quitter', async (ctx, quit: Receiver<voi
 const dismissing = behavior(import.meta, {
   name: 'dismissing',
   state: (quit: Channel<void>) => ({ quit }),
-  started: ctx => void ctx.go(quitter(ctx.state.quit.receiver)),
+  started: ctx => void ctx.go(quitter(ctx.state.quit.receiver), SERVICE),
   stopping: ctx => ctx.state.quit.send(),
   handlers: {},
 })
@@ -96,7 +99,7 @@ const counting = goroutine(import.meta, 'counting', async (ctx, _key: string) =>
 const keyed = behavior(import.meta, {
   name: 'keyed worker',
   state: () => ({}),
-  started: ctx => void ctx.go(counting(ctx.key!)),
+  started: ctx => void ctx.go(counting(ctx.key!), SERVICE),
   handlers: { wake() {} },
 })
 
@@ -130,13 +133,13 @@ const allJobs = Array.from({ length: JOBS }, (_, job) => job)
 
 const DISTURBANCES: Record<string, [starts: number, (stage: Stage, ref: Ref<typeof worker>) => Promise<unknown>]> = {
   moves: [
-    1,
+    6,
     async ({ a }, ref) => {
       for (const to of [node('c'), thread(0), thread(1), node('b'), node('c')])
         await a.sleep(330).then(() => ref.move(to))
     },
   ],
-  'a drain': [1, ({ cluster }) => cluster.system('b').drain()],
+  'a drain': [2, ({ cluster }) => cluster.system('b').drain()],
   'a leave': [2, ({ cluster }) => cluster.leave('b')],
   'a leave after a move': [2, ({ cluster }, ref) => ref.move(node('c')).then(() => cluster.leave('b'))],
   'two leaves': [
@@ -152,7 +155,7 @@ const DISTURBANCES: Record<string, [starts: number, (stage: Stage, ref: Ref<type
 }
 
 test.for(Object.entries(DISTURBANCES).flatMap(entry => [1, 3].map(workers => [workers, ...entry] as const)))(
-  '%i goroutines that heed their signal lose no job in %s',
+  '%i services that heed their signal lose no job in %s',
   async ([workers, , [expectedStarts, disturb]]) => {
     for (const seed of [1, 2, 3])
       await staged(seed, async stage => {
@@ -197,12 +200,12 @@ const OWN_VALUES: Record<string, (system: Simulation) => unknown> = {
 }
 const goroutineThatWaits = goroutine(import.meta, 'waits', (_, quit: Receiver<void>) => quit.receive())
 
-test.for(Object.entries(OWN_VALUES))('a goroutine with %s among its arguments goes on after moves', ([, create]) =>
+test.for(Object.entries(OWN_VALUES))('a service with %s among its arguments follows its actor', ([, create]) =>
   staged(1, async stage => {
     const ref = await spawnWorker(stage, { style: 'heeds its signal', extra: await create(stage.a) })
     await DISTURBANCES['moves']![1](stage, ref)
-    await stage.a.sleep(JOB_MS)
-    expect([starts, stage.reports]).toEqual([1, []])
+    await stage.a.sleep(2 * JOB_MS)
+    expect([starts, running, stage.reports]).toEqual([6, 1, []])
   }),
 )
 
@@ -222,37 +225,27 @@ test.for(Object.entries(DISTURBANCES))(
   },
 )
 
-test.for(['ignores its signal', 'passes its signal on'] as const)('a leave reports a goroutine that %s', style =>
+test('a leave reports a service that ignores its signal', () =>
   staged(1, async stage => {
-    const ref = await spawnWorker(stage, { style })
+    const ref = await spawnWorker(stage, { style: 'ignores its signal' })
     await stage.a.sleep(330)
     const { cut } = await stage.cluster.leave('b', { deadline: 4_000 })
     await stage.a.sleep(JOBS * JOB_MS + 3_000)
     expect(cut).toEqual([{ actor: ref.id, work: 'goroutine' }])
-    const cause = style === 'ignores its signal' ? 'did not end in time' : 'was asked to end'
-    expect(stage.reports).toEqual([expect.stringContaining(`a goroutine of 'worker' ${cause}`)])
+    expect(stage.reports).toEqual([expect.stringContaining("a goroutine of 'worker' did not end in time")])
     expect([starts, mostRunning, done.at(-1)]).toEqual([2, 1, JOBS - 1])
-  }),
-)
-
-test('the new goroutine starts if the earlier one is lost', () =>
-  staged(1, async stage => {
-    await (await spawnWorker(stage, { style: 'ignores its signal' }, 600)).move(node('c'))
-    stage.cluster.kill('b')
-    await stage.a.sleep(60_000)
-    expect(starts).toBe(2)
   }))
 
-test('each task has the result of the one goroutine, whose arguments may be large or unusual', () =>
+test('each task has the result of the one job, whose arguments may be large or unusual', () =>
   staged(1, async stage => {
     const extra = [new Map([[1, new Date(0)]]), new Uint8Array(3), 'x'.repeat(5_000)]
-    const ref = await spawnWorker(stage, { style: 'ignores its signal', pipesResult: true, extra })
+    const ref = await spawnWorker(stage, { style: 'ignores its signal', kind: 'job', pipesResult: true, extra })
     for (const name of ['c', 'a']) await ref.move(node(name))
     await stage.a.sleep(JOBS * JOB_MS + 3_000)
     expect([starts, results, stage.reports]).toEqual([1, ['all done', 'all done', 'all done'], []])
   }))
 
-test('the stop of the new task, or of the actor, ends the earlier goroutine for good', async () => {
+test('the stop of the new task, or of the actor, ends the earlier run for good', async () => {
   for (const stopped of ['task', 'actor'])
     await staged(1, async stage => {
       const ref = await spawnWorker(stage, { style: 'ignores its signal' })
@@ -264,16 +257,7 @@ test('the stop of the new task, or of the actor, ends the earlier goroutine for 
     })
 })
 
-test('what is sent to the mailbox of the new task is read', () =>
-  staged(1, async stage => {
-    await (await spawnWorker(stage, { style: 'reads its mailbox' })).move(node('c'))
-    await stage.a.sleep(100)
-    await task.mailbox.send(7)
-    await stage.a.sleep(1_000)
-    expect(done).toEqual([7])
-  }))
-
-test('a goroutine that `stopping` tells to return is begun again', () =>
+test('a service that `stopping` tells to return is begun again', () =>
   staged(1, async ({ a, reports }) => {
     const ref = await a.spawn(dismissing, a.channel<void>({ capacity: 1 }), { on: node('b') })
     await ref.move(node('c'))
