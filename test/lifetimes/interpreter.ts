@@ -68,10 +68,11 @@ export function lockOf(locks: Ref<LockServer>, kind: LockKind, prefix = '', opti
   return readWrite(locks, `${prefix}read-write`, options)[kind]
 }
 
-/** In a shield, `ctx.signal` is one that a stop does not abort. */
-const stopOf = ({ ctx, isGoroutine }: Environment): Partial<Span> => ({
-  isAfterStop: isGoroutine === true && ctx.signal!.reason instanceof ActorStopped,
-})
+/** A request to end aborts `ctx.signal` too, but refuses no wait. In a shield, neither it nor a stop aborts the signal. */
+function stopOf({ ctx, isGoroutine }: Environment): Partial<Span> {
+  const reason: unknown = isGoroutine && ctx.signal!.reason
+  return { isAfterStop: reason instanceof ActorStopped && reason.message.includes('was stopped') }
+}
 
 export async function runBody(env: Environment, parent: Span): Promise<void> {
   for (const step of parent.step.body ?? []) await runStep(env, step, parent)
