@@ -94,13 +94,10 @@ describe('an actor whose started hook meets overload', () => {
     helpers: 0,
     ticks: 0,
     asksWhenStopping: false,
-    dismiss: (): void => {},
   }
   const loop = goroutine(import.meta, 'loop', async ctx => {
     calls.goroutines++
-    const quit = ctx.channel()
-    calls.dismiss = () => quit.close()
-    await quit.receive({ signal: ctx.signal }).catch(() => {})
+    await ctx.sleep(1e9, { signal: ctx.signal }).catch(() => {})
     calls.goroutines--
   })
   const helper = behavior(import.meta, {
@@ -162,9 +159,7 @@ describe('an actor whose started hook meets overload', () => {
   test('keeps its state through a move, and its hooks come in pairs', () =>
     inFlood(
       ref => ref.move(thread(2)),
-      async (ref, sim) => {
-        calls.dismiss() // only the goroutine of the latest hook may take its place
-        await sim.sleep(100)
+      async ref => {
         expect(await ref.ask.visit()).toBe(2)
         expect(calls.hooks.join()).toMatch(/^(stopping: moved,started: moved,?){3,6}$/)
         expect(calls.goroutines).toBe(1)

@@ -543,7 +543,7 @@ test('go refuses a localName without an actor or with a place, and restart witho
   staged(async ({ a, spawn }) => {
     expect(() => a.go(call(poll), SERVICE)).toThrow('belongs to an actor')
     await inHandler(await spawn(), ctx => {
-      expect(() => ctx.go(call(poll), { ...SERVICE, on: thread(1) })).toThrow("there is no option 'on'")
+      expect(() => ctx.go(call(poll), { ...SERVICE, on: thread(1) } as never)).toThrow("there is no option 'on'")
       expect(() => ctx.go(call(poll), { restart: true } as never)).toThrow('localName')
     })
   }))
