@@ -63,9 +63,9 @@ const ROOMS: readonly Room[] = [
   ...folders('metrics nats dashboard command plugins', ANYTHING),
   ...folders('testing', ANYTHING),
 
-  room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, NOTHING, true),
-  room('decree', /^packages\/paxos\/src\/decree\//, NOTHING, true),
-  room('log', /^packages\/paxos\/src\/log\//, NOTHING, true),
+  room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, ACTORS, true),
+  room('decree', /^packages\/paxos\/src\/decree\//, ACTORS, true),
+  room('log', /^packages\/paxos\/src\/log\//, ACTORS, true),
   room('disk', /^packages\/paxos\/src\/disk\//, /^(@troupe\/actors\/(hosting|internal)|node:(fs|path))$/),
   room('hosting', /^packages\/paxos\/src\/hosting\//, ACTORS),
   room('behavior', /^packages\/paxos\/src\/(backup|decisions|read-replicated|replicas|replicated)\.ts$/, ACTORS),

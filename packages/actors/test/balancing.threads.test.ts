@@ -143,9 +143,9 @@ test('what makes no sense is refused', async () => {
     [true, 'createSystem: balance is true'],
     [() => ({ moves: [] }), 'pass'],
     [{ each: 5 }, "there is no option 'each'"],
-    [{ every: 0 }, 'balance.every is 0'],
-    [{ moves: '5' }, "balance.moves is the string '5'"],
-    [{ policy: 'load' }, 'balance.policy is'],
+    [{ every: 0 }, 'balance: every is 0'],
+    [{ moves: '5' }, "balance: moves is the string '5'"],
+    [{ policy: 'load' }, 'balance: policy is'],
   ]
   for (const [balance, says] of options) {
     const made = createSystem({ threads: 1, balance: balance as 'on' })

@@ -119,7 +119,7 @@ describe('definitions', () => {
     [
       'hooks that are none',
       () => any(behavior)(meta, { name: 'x', ...fine, started: true }),
-      "behavior 'x': started must be a function",
+      "behavior 'x': started is true; it must be a function",
     ],
     [
       'a wrapper without around',

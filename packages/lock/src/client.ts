@@ -119,7 +119,8 @@ export function readWrite(locks: Ref<LockServer>, name: string, options: LockOpt
 }
 
 const DEFAULT_LEASE_MS = 10_000
-const ACQUIRE_OPTIONS = { wait: 'ms', lease: 'positive', signal: 'signal', permits: 'count' } as const
+const TRY_OPTIONS = { lease: 'positive', signal: 'signal', permits: 'count' } as const
+const ACQUIRE_OPTIONS = { wait: 'ms', ...TRY_OPTIONS } as const
 const LOCK_OPTIONS = { owner: 'string', delay: 'ms', renew: 'boolean', platform: 'object' } as const
 
 class Acquirer implements Mutex<PermitOptions> {
@@ -142,6 +143,8 @@ class Acquirer implements Mutex<PermitOptions> {
     checkOptions(`lock '${this.name}'`, options, ACQUIRE_OPTIONS)
     const { wait = Infinity, lease = DEFAULT_LEASE_MS, signal, permits = 1 } = options
     const target = this.#target
+    if (options.permits !== undefined && (target.kind === 'read' || target.kind === 'write'))
+      throw new InvalidCall(`lock '${this.name}': leave out 'permits', which only a semaphore has`)
     const wants = target.kind === 'write' ? target.permits : permits
     return new Acquisition(target, wants, wait, lease, signal)
   }
@@ -149,6 +152,7 @@ class Acquirer implements Mutex<PermitOptions> {
     return await this.#acquisition(options).run()
   }
   async tryAcquire(options: Omit<PermitOptions, 'wait'> = {}): Promise<HeldLock | undefined> {
+    checkOptions(`lock '${this.name}': tryAcquire`, options, TRY_OPTIONS)
     try {
       return await this.acquire({ ...options, wait: 0 })
     } catch (error) {

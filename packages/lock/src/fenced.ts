@@ -94,5 +94,7 @@ export function fenced<B extends AnyBehavior, const Open extends keyof HandlersO
 ): Fenced<B, Open> {
   checkOptions('fenced', options, { open: 'array' })
   const { open = [] } = options
+  const opened = Object.fromEntries(open.map(name => [name, true]))
+  if (inner?.handlers !== undefined) checkOptions('fenced: open', opened, Object.keys(inner.handlers as object))
   return fencing(inner, { open }) as never
 }

@@ -38,14 +38,30 @@ export function guardedRef<B>(ref: Ref<B>, lock: GuardingLock, limits: AskOption
     id: ref.id,
     ask,
     tell,
-    with: (more: AskOptions) => guardedRef(ref, lock, { ...limits, ...more }),
+    with(more: AskOptions) {
+      ref.with(more) // checks the options now, and not with each ask
+      return guardedRef(ref, lock, { ...limits, ...more })
+    },
     ready: () => ref.ready(),
     move: (...args: Parameters<Ref<B>['move']>) => ref.move(...args),
     stop: (...args: Parameters<Ref<B>['stop']>) => ref.stop(...args),
   }
   return sendable(guarded, () => [ref as never, lock, limits]) as unknown as Ref<Unfenced<B>>
 }
-const sendable = ownCodec('troupe guarded ref', guardedRef)
+/** Release 0.8.0 sent and stored options that it had not checked, and that `with` would refuse. */
+function restored<B>(
+  ref: Ref<B>,
+  lock: GuardingLock,
+  { deadline, caller, idempotencyKey }: AskOptions = {},
+): Ref<Unfenced<B>> {
+  return guardedRef(ref, lock, {
+    ...(deadline && { deadline: Number(deadline) }),
+    ...(caller && { caller }),
+    ...(idempotencyKey && { idempotencyKey }),
+  })
+}
+
+const sendable = ownCodec('troupe guarded ref', restored)
 
 /** Returns a proxy that creates each method on first use. */
 function methods(make: (name: string) => Method): object {

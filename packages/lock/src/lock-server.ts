@@ -405,7 +405,8 @@ function checkLease(name: string, lease: number, longest: number): void {
 }
 const invalid = (what: string): LockRequestInvalid => new LockRequestInvalid({ what })
 
+/** Takes a number in a string, too: a replicated server of 0.8.0 may have stored one, and replays it at each start. */
 function aboveZero(name: string, value: number): number {
   if (!(value > 0)) throw invalid(`lock server: ${name} is ${String(value)}; it must be a number above 0`)
-  return value
+  return Number(value)
 }

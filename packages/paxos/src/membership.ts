@@ -5,7 +5,7 @@
 // Invariants:
 // - Each change increments the epoch by one.
 // - A replica takes part in an epoch only after it has applied the entry that opens it.
-import { type QuorumSizes, type Quorums, quorumsOf } from './quorum.ts'
+import { type QuorumSizes, type Quorums, resolveQuorums } from './quorum.ts'
 
 /** The voters of a log in one epoch, with their quorum sizes. */
 export interface Members {
@@ -20,20 +20,20 @@ export interface Members {
 }
 
 export function founders(voters: readonly string[], sizes?: QuorumSizes): Members {
-  return { epoch: 0, quorums: quorumsOf(voters, sizes) }
+  return { epoch: 0, quorums: resolveQuorums(voters, sizes) }
 }
 /** Returns the members of the next epoch. Throws `bad-members` and `bad-quorum`. */
 export function successors(before: Members, voters: readonly string[], sizes?: QuorumSizes): Members {
   const { epoch, quorums, growsTo = 0 } = before
   const isGrowing = voters.length < growsTo && voters.length >= quorums.members.length
-  return { epoch: epoch + 1, quorums: quorumsOf(voters, sizes), ...(isGrowing && { growsTo }) }
+  return { epoch: epoch + 1, quorums: resolveQuorums(voters, sizes), ...(isGrowing && { growsTo }) }
 }
 export function isVoter({ quorums }: Members, replica: string): boolean {
   return quorums.members.includes(replica)
 }
 /** True if the members already have these voters and quorum sizes. */
 export function hasSameVoters({ quorums }: Members, voters: readonly string[], sizes?: QuorumSizes): boolean {
-  const wanted = quorumsOf(voters, sizes)
+  const wanted = resolveQuorums(voters, sizes)
   const isIn = (voter: string): boolean => quorums.members.includes(voter)
   return (
     wanted.members.length === quorums.members.length &&

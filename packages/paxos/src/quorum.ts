@@ -2,6 +2,7 @@
 // intersect every phase 2 quorum (Howard, Malkhi, Spiegelman: Flexible Paxos, OPODIS 2016, section 4).
 //
 // Invariant: prepare + accept > members, which `quorumsOf` checks. Two phase 2 quorums need not intersect.
+import { checkOptions } from '@troupe/actors/internal'
 import { PaxosError } from './paxos-error.ts'
 
 /** The voters, and how many of them must answer in each of the two Paxos phases. */
@@ -17,12 +18,18 @@ export interface Quorums {
  * voters. If one is left out, it is the smallest that fits.
  */
 export interface QuorumSizes {
-  readonly prepare?: number
-  readonly accept?: number
+  readonly prepare?: number | undefined
+  readonly accept?: number | undefined
 }
 
 /** The quorums of these voters: majorities by default. Throws a PaxosError, `bad-members` or `bad-quorum`. */
 export function quorumsOf(members: readonly string[], sizes: QuorumSizes = {}): Quorums {
+  checkOptions('quorumsOf', sizes, ['prepare', 'accept'])
+  return resolveQuorums(members, sizes)
+}
+
+/** `quorumsOf` for the sizes of a stored group, which may have a misspelt name that an earlier release let pass. */
+export function resolveQuorums(members: readonly string[], sizes: QuorumSizes = {}): Quorums {
   const count = members.length
   if (count === 0) throw new PaxosError('bad-members', 'consensus needs one acceptor at least')
   const twice = members.find((member, at) => members.indexOf(member) < at)

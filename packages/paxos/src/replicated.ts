@@ -79,7 +79,8 @@ export function replicated<I extends unknown[], S, H>(
   if (wrong !== undefined) throw new InvalidCall(`replicated '${name}': ${wrong}`)
   if (others.quorums !== undefined)
     checkOptions(`replicated '${name}': quorums`, others.quorums, { prepare: 'count', accept: 'count' })
-  if (typeof others.reads === 'object') checkOptions(`replicated '${name}': reads`, others.reads, ['lease', 'drift'])
+  if (typeof others.reads === 'object')
+    checkOptions(`replicated '${name}': reads`, others.reads, { lease: 'positive', drift: 'number' })
   try {
     quorumsOf(
       Array.from({ length: replicas }, (_, at) => String(at)),

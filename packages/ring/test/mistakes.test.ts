@@ -39,7 +39,7 @@ test.each<[code: string, said: string, () => unknown]>([
   ['bad-option', "there is no hash 'crc32': use one of murmur3", () => ring(['a'], { hash: anything('crc32') })],
   ['bad-option', 'ketama always uses MD5', () => ring(['a'], { strategy: 'ketama', hash: 'murmur3' })],
   ['bad-option', "there is no option 'replicas'", () => ring(['a'], anything({ replicas: 3 }))],
-  ['bad-option', 'virtualNodes is a number above 0, not 0', () => ring(['a'], { virtualNodes: 0 })],
+  ['bad-option', 'virtualNodes is 0; it must be a number above 0', () => ring(['a'], { virtualNodes: 0 })],
   [
     'bad-option',
     "works only with the strategy 'ring', and not with 'jump'",

@@ -11,10 +11,12 @@ const WANTED = {
   any: 'anything',
   boolean: 'true or false',
   string: 'a string',
+  name: 'a string that is not empty',
   function: 'a function',
   object: 'an object',
   array: 'an array',
   signal: 'an AbortSignal',
+  number: 'a number, 0 or more',
   ms: 'a number of ms, 0 or more',
   positive: 'a number above 0',
   whole: 'a whole number, 0 or more',
@@ -62,12 +64,15 @@ function isOfKind(value: unknown, kind: keyof typeof WANTED): boolean {
     case 'string':
     case 'function':
       return typeof value === kind
+    case 'name':
+      return typeof value === 'string' && value !== ''
     case 'object':
       return typeof value === 'object' && value !== null && !Array.isArray(value)
     case 'array':
       return Array.isArray(value)
     case 'signal':
       return typeof (value as AbortSignal | null)?.addEventListener === 'function'
+    case 'number':
     case 'ms':
       return typeof value === 'number' && value >= 0
     case 'positive':
@@ -97,8 +102,9 @@ function unknownOption(call: string, name: string, known: readonly string[]): In
 function nearest(name: string, known: readonly string[]): string | undefined {
   const candidates = known.flatMap(other => {
     const [a, b] = [name.toLowerCase(), other.toLowerCase()]
-    // A missing or added prefix or suffix, as in `maxMoves` for `moves`, is one mistake.
-    const edits = a.length > 2 && b.length > 2 && (a.includes(b) || b.includes(a)) ? 1 : editDistance(a, b)
+    // A missing or added prefix or suffix, as in `maxMoves` for `moves`, ranks between one edit and two.
+    const isAffixed = a.length > 2 && b.length > 2 && (a.includes(b) || b.includes(a))
+    const edits = Math.min(editDistance(a, b), isAffixed ? 1.5 : Infinity)
     return edits <= b.length / 2 ? [{ other, edits }] : []
   })
   return candidates.sort((a, b) => a.edits - b.edits)[0]?.other

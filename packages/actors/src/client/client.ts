@@ -91,7 +91,7 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
     with(more: CallOptions) {
       checkOptions('with', more, {
         deadline: 'positive',
-        idempotencyKey: 'string',
+        idempotencyKey: 'name',
         signal: 'signal',
         problem: 'function',
         state: 'function',

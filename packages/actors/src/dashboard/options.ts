@@ -85,6 +85,8 @@ export function serverSettingsOf(options: DashboardOptions): ServerSettings {
   checkOption('dashboard', 'allowedHosts', allowedHosts, areNames, names)
   const isPath = typeof path === 'string' && /^(\/[\w-]+)+$/.test(path)
   checkOption('dashboard', 'path', path, isPath, "a path such as '/dashboard'")
+  const isGateway = options.gateway === undefined || typeof options.gateway?.fetch === 'function'
+  checkOption('dashboard', 'gateway', options.gateway, isGateway, 'what gateway() returns')
   if (options.path !== undefined && options.gateway === undefined)
     throw new InvalidCall('dashboard: path needs a gateway')
   // The message must not show the token.

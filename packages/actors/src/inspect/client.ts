@@ -5,7 +5,7 @@
 // - `GET api/logs` is a stream of server-sent events, each with one LogLine. `?follow=false` ends after the recent ones.
 // - An error has a status of STATUS_OF_ERROR, and the body `{ code, message }`.
 // The link to the page has the token in its fragment, `#token=…`, which browsers send to no server.
-import { checkOptions } from '../client/check-options.ts'
+import { checkOptions, invalidOption } from '../client/check-options.ts'
 import { eventsOf } from '../client/event-stream.ts'
 import {
   InspectError,
@@ -35,6 +35,7 @@ export function connect(options: ConnectOptions): Inspector {
   const isDashboard = options instanceof Object && ('close' in options || 'pid' in options)
   if (!isDashboard) checkOptions('connect', options, { url: 'any', token: 'string' })
   const { url, token } = options
+  if (!URL.canParse(url)) throw invalidOption('connect', 'url', url, "a dashboard's URL")
   const base = new URL(url)
   const secret = token ?? new URLSearchParams(base.hash.slice(1)).get('token') ?? ''
   if (!/^[\x21-\x7e]*$/.test(secret))
@@ -66,7 +67,7 @@ export function connect(options: ConnectOptions): Inspector {
     })) as never
   }
   /** A followed log ends only by its signal. If the connection ends first, this throws, so that the caller can retry. */
-  async function* logs({ follow = true, signal }: LogOptions = {}): AsyncGenerator<LogLine, void, undefined> {
+  async function* readLogs({ follow = true, signal }: LogOptions): AsyncGenerator<LogLine, void, undefined> {
     const isAborted = (): boolean => signal?.aborted === true
     try {
       const response = await request(follow ? 'logs' : 'logs?follow=false', null, signal ?? null)
@@ -75,6 +76,11 @@ export function connect(options: ConnectOptions): Inspector {
       if (!isAborted()) throw error
     }
     if (follow && !isAborted()) throw unreachable(new Error('the stream has ended'))
+  }
+
+  function logs(logOptions: LogOptions = {}): AsyncIterable<LogLine> {
+    checkOptions('logs', logOptions, { follow: 'boolean', signal: 'signal' })
+    return readLogs(logOptions)
   }
 
   return {

@@ -46,6 +46,7 @@ const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
  * `@opentelemetry/sdk-metrics` and `@opentelemetry/exporter-prometheus`.
  */
 export async function prometheus(system: System, options: ObserveOptions = {}): Promise<Prometheus> {
+  checkOptions('prometheus', options, { locks: 'object', groups: 'object' })
   const { MeterProvider, PrometheusExporter, PrometheusSerializer } = await loadLibraries()
   const reader = new PrometheusExporter({ preventServerStart: true })
   const serializer = new PrometheusSerializer('', false, undefined, true, true) // omits the target and scope info

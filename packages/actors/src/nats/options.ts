@@ -93,7 +93,9 @@ function credentialsOf(value: NonNullable<NatsOptions['credentials']>): typeof v
 function filesOf(value: NonNullable<NatsOptions['tls']>): typeof value {
   checkOptions('nats: tls', value, ['ca', 'cert', 'key'] satisfies (keyof typeof value)[])
   for (const [name, path] of Object.entries(value)) refusePem(`tls: ${name}`, path)
-  const invalid = Object.entries(value).find(([, path]) => typeof path !== 'string' || path === '')
+  const invalid = Object.entries(value).find(
+    ([, path]) => path !== undefined && (typeof path !== 'string' || path === ''),
+  )
   if (invalid === undefined && (value.cert === undefined) === (value.key === undefined)) return value
   if (invalid === undefined) throw new InvalidCall('nats: tls has one of cert and key; pass both, or none')
   throw new InvalidCall(`nats: tls: ${invalid[0]} is ${describeValue(invalid[1])}; pass the path of a PEM file`)

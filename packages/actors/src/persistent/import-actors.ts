@@ -52,7 +52,7 @@ export async function importActors(
   actors: AsyncIterable<StoredActor> | Iterable<StoredActor>,
   options: ImportOptions = {},
 ): Promise<Imported> {
-  checkOptions('importActors', options, ['name', 'refs'] satisfies (keyof ImportOptions)[])
+  checkOptions('importActors', options, { name: 'string', refs: 'object' })
   const defaultName = persistentName(behavior)
   if (defaultName === undefined) throw new InvalidCall('importActors: the second argument must be persistent(behavior)')
   const group = checkName('importActors: name', options.name ?? defaultName, MAX_GROUP_BYTES)

@@ -45,7 +45,7 @@ const INTERNAL_STATUS = '~'
 export function keysOf<B>(group: Keyed<B>, options: KeysOptions = {}): AsyncGenerator<StoredKey, void> {
   const hasReplicas = group instanceof KeyedRefs && isReplicated(group.protocol)
   const refs = hasReplicas ? group : checkPersistentGroup('keysOf', group)
-  checkOptions('keysOf', options, ['status', 'after'] satisfies (keyof KeysOptions)[])
+  checkOptions('keysOf', options, { status: 'string', after: 'string' })
   const { status } = options
   if (status?.[0] !== INTERNAL_STATUS) checkChoice('keysOf', 'status', status, RUN_STATUSES)
   if (hasReplicas) return listReplicatedKeys(refs.group.core as StoringThread, refs.group.name, options)

@@ -15,7 +15,7 @@ export { InvalidCall }
 /** Implements `createSystem`, except on the worker threads that a system starts for its actors. */
 export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise<System> {
   const options = (
-    given.node ? { ...given, node: withAutoDefaults(given.node, given.dataDir) } : given
+    given.node !== undefined ? { ...given, node: withAutoDefaults(given.node, given.dataDir) } : given
   ) as SystemOptions
   const joining = { spentMs: 0 }
   // A node that is declared down before it becomes a member retries with a new incarnation.

@@ -48,11 +48,20 @@ export interface WorkflowDefinition<Input, Result, Signals, Fields = IndexFields
 export type AnyDefinition = WorkflowDefinition<unknown, unknown, Record<string, unknown>>
 export type WorkflowFunction = AnyDefinition['run']
 
-const DEFINITION_KEYS = ['name', 'version', 'keep', 'limit', 'index', 'input', 'signals', 'run']
+const DEFINITION_RULES = {
+  name: 'any',
+  version: 'number',
+  keep: 'any',
+  limit: 'any',
+  index: 'any',
+  input: 'any',
+  signals: 'object',
+  run: 'any',
+} as const
 
 /** Validates a definition for JavaScript callers. `behavior` checks the name and the version. Throws InvalidCall. */
 export function checkWorkflow(definition: AnyDefinition): void {
-  checkOptions('workflow', definition, DEFINITION_KEYS)
+  checkOptions('workflow', definition, DEFINITION_RULES)
   const { name, keep, limit, index, input, signals = {}, run } = definition
   const what = `workflow '${checkLabel('the name of a workflow', name)}'`
   checkFunction(`${what}: run`, run)

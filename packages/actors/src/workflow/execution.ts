@@ -345,7 +345,7 @@ export class Execution {
         const names = [name].flat().map(one => checkLabel('the name of a signal', one))
         if (names.length === 0) throw new InvalidCall('ctx.receive: the list of names is empty')
         if (options !== undefined) checkOptions('ctx.receive', options, ['within'])
-        const given = options?.within ?? Infinity
+        const { within: given = Infinity } = options ?? {}
         // after downtime, `end - ctx.now()` is negative
         const within = checkDuration('ctx.receive: within', typeof given === 'number' ? Math.max(0, given) : given)
         return this.#call(names.join(' or '), { kind: 'receive', names, isList: typeof name !== 'string', within })

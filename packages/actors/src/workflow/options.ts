@@ -65,9 +65,7 @@ export function checkStepOptions(what: string, options: StepOptions<never>): voi
   if (undo !== undefined || undoRefused) checkFunction(`${what}: undo`, undo)
   if (attempts !== undefined) checkCount(`${what}: attempts`, attempts, Infinity)
   if (backoff !== undefined) {
-    checkOptions(`${what}: backoff`, backoff, ['first', 'longest', 'jitter'])
-    checkDuration(`${what}: backoff.first`, backoff.first ?? 0)
-    checkDuration(`${what}: backoff.longest`, backoff.longest ?? 0)
+    checkOptions(`${what}: backoff`, backoff, { first: 'ms', longest: 'ms', jitter: 'any' })
     const { jitter = 0 } = backoff
     if (!(typeof jitter === 'number' && jitter >= 0 && jitter <= 1))
       throw invalid(`${what}: backoff.jitter`, jitter, 'a number from 0 to 1')

@@ -6,6 +6,7 @@
 // - A value known to be decided never changes, and is the answer to every later request.
 // - Messages may be lost, duplicated or delayed, so a `wake` is always pending while a proposal is undecided.
 // - A restarted node keeps its acceptor's state, and proposes under a new incarnation name.
+import { checkOptions } from '@troupe/actors/internal'
 import { type AcceptorState, handleRequest } from './acceptor.ts'
 import type { Answer, Decided, Message, Request } from './messages.ts'
 import { PaxosError } from '../paxos-error.ts'
@@ -58,6 +59,14 @@ export class Decree<Value> {
 
   /** Throws `not-a-member` if the member is not a voter. */
   constructor(options: DecreeOptions<Value>) {
+    checkOptions('Decree', options, {
+      member: 'string',
+      life: 'string',
+      quorums: 'object',
+      state: 'object',
+      random: 'function',
+      patience: 'positive',
+    })
     const { member, quorums } = options
     if (!quorums.members.includes(member)) {
       throw new PaxosError('not-a-member', `'${member}' is not among the acceptors ${quorums.members.join(', ')}`)

@@ -40,11 +40,11 @@ export async function openGroup(
   b: AnyBehavior,
   spec: Opening,
   init: unknown,
-  { name: group = spec.group, on, key, idle = Infinity, onStalled }: HostOptions & KeyHostOptions,
+  { name: group = spec.group, on, pinned, key, idle = Infinity, onStalled }: HostOptions & KeyHostOptions,
 ): Promise<AnyRef> {
-  if (on !== undefined)
+  if (on !== undefined || pinned)
     throw new InvalidCall(
-      `replicated '${group}': leave out on, as its replicas run on several nodes; replicated(…, { nodes }) chooses them`,
+      `replicated '${group}': leave out on and pinned, as its replicas run on several nodes; replicated(…, { nodes }) chooses them`,
     )
   const ownInit = copyValue(system, init) // `moved` bytes can be sent only once
   const until = clock(system) + OPEN_DEADLINE_MS

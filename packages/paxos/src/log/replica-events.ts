@@ -3,6 +3,7 @@
 // Effects are ordered. A `persist` or `snapshot` must be on disk before any later `send` leaves, even one from a later
 // step. A send marked `ahead` need not wait, as it depends on nothing unwritten. Replies never wait, because their
 // results are on the disks of a quorum.
+import { checkOptions } from '@troupe/actors/internal'
 import type { Ballot } from '../ballot.ts'
 import type { LogMessage, StampAge } from './messages.ts'
 import type { Members } from '../membership.ts'
@@ -168,6 +169,32 @@ export const DEFAULTS = {
   waiting: 10_000,
   batch: 1_000,
   window: 10_000,
+}
+
+/** Throws InvalidCall. */
+export function checkReplicaOptions<Command, Reply>(options: ReplicaOptions<Command, Reply>): void {
+  checkOptions('Replica', options, {
+    member: 'string',
+    founders: 'array',
+    quorums: 'object',
+    contacts: 'array',
+    machine: 'object',
+    stored: 'object',
+    storedAge: 'any',
+    electionTimeout: 'positive',
+    silenceOf: 'function',
+    reads: 'any',
+    sessions: 'object',
+    compactAfter: 'whole',
+    retain: 'whole',
+    waiting: 'whole',
+    batch: 'count',
+    window: 'count',
+    sizeOf: 'function',
+    retainFrom: 'function',
+  })
+  checkOptions('Replica: quorums', options.quorums ?? {}, ['prepare', 'accept'])
+  checkOptions('Replica: sessions', options.sessions ?? {}, { most: 'count', idle: 'ms' })
 }
 
 /** The value of `replica.status`: the replica's role, its leader, the voters, and the extent of its log. */

@@ -32,6 +32,7 @@ import { unknownMessage } from '../paxos-error.ts'
 import { Quiescence } from './quiescence.ts'
 import { Freshness, Lease } from './reads.ts'
 import {
+  checkReplicaOptions,
   DEFAULTS,
   type ReplicaEffect,
   type ReplicaEvent,
@@ -97,8 +98,10 @@ export class Replica<Command, Reply> {
 
   /** Starts from `options.stored`. Throws `bad-members` and `bad-quorum`. */
   constructor(options: ReplicaOptions<Command, Reply>, now: number) {
+    checkReplicaOptions(options)
     const { member, machine, sessions, stored = emptyStore, reads = 'quorum' } = options
-    this.#options = { ...DEFAULTS, ...options }
+    const given = Object.entries(options).filter(([, value]) => value !== undefined)
+    this.#options = { ...DEFAULTS, ...(Object.fromEntries(given) as typeof options) }
     this.#member = member
     const state = new StateMachine(machine, founders(options.founders, options.quorums), sessions)
     this.#learner = new Learner(state, stored, this.#options)

@@ -65,7 +65,7 @@ export interface AvailableOptions<Names = string> {
   copies?: number | 'all'
   /**
    * How many nodes have a change on disk before you get the reply. Nodes that cannot be reached do not count.
-   * @default 2
+   * @default 2, or 1 with one copy
    */
   write?: number
   /**
@@ -130,26 +130,28 @@ export function available<B extends AnyBehavior>(
   options: AvailableOptions<keyof HandlersOf<B> & string> = {},
 ): B {
   checkOptions(`available '${options?.name ?? b?.name}'`, options, OPTION_NAMES)
-  const { name = b?.name, copies = 3, write = 2, read = 1, least = 1, standIn, durable = true, merged } = options
+  const { name = b?.name, copies = 3, read = 1, least = 1, standIn, durable = true, merged } = options
   const invalid = (why: string): InvalidCall => new InvalidCall(`available '${name}': ${why}`)
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('available: the name of a group must be a string that is not empty')
   const maxCopies = copies === 'all' ? Infinity : copies
+  const { write = Math.min(2, maxCopies) } = options
   if (!((Number.isInteger(maxCopies) && maxCopies >= 1) || maxCopies === Infinity))
     throw invalid(`copies is a whole number from 1 on, or 'all', not ${String(copies)}`)
-  if (!(Number.isInteger(write) && write >= 1)) throw invalid(`write is a whole number from 1 on, not ${String(write)}`)
+  if (!(Number.isInteger(write) && write >= 1 && write <= maxCopies))
+    throw invalid(`write is a whole number from 1 to copies, not ${String(write)}`)
   if (!(Number.isInteger(read) && read >= 1 && read <= maxCopies))
     throw invalid(`read is a whole number from 1 to copies, not ${String(read)}`)
   if (!(Number.isInteger(least) && least >= 1 && least <= maxCopies))
     throw invalid(`least is a whole number from 1 to copies, not ${String(least)}`)
-  if (standIn !== undefined && !(standIn >= 0))
+  if (standIn !== undefined && !(typeof standIn === 'number' && standIn >= 0))
     throw invalid(`standIn is a number of bytes, 0 or more, not ${String(standIn)}`)
   if (typeof durable !== 'boolean') throw invalid(`durable is true or false, not ${String(durable)}`)
   const spec: Spec = {
     name,
     options: {
       copies: maxCopies,
-      write: Math.min(write, maxCopies),
+      write,
       ...(read > 1 && { read }),
       ...(standIn !== undefined && { standIn }),
       least,
@@ -166,9 +168,9 @@ export function available<B extends AnyBehavior>(
 const host = hostedAs<Spec>(
   import.meta,
   'available',
-  async (system, inner, spec, init, { name = spec.name, on }: HostOptions) => {
-    if (on !== undefined)
-      throw new InvalidCall(`available '${name}': leave out on: each node that opens the group has copies`)
+  async (system, inner, spec, init, { name = spec.name, on, pinned }: HostOptions) => {
+    if (on !== undefined || pinned)
+      throw new InvalidCall(`available '${name}': leave out on and pinned: each node that opens the group has copies`)
     return (await open(system, { ...spec, inner }, { group: name, init, shards: 1, idle: Infinity })).at('')
   },
 )

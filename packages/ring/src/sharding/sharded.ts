@@ -127,9 +127,9 @@ export function copies<I extends unknown[], S, H>(
 }
 
 function checkSpawn(group: string, spawned: SpawnOptions): void {
-  if (spawned.name !== undefined || spawned.on !== undefined) {
+  if (spawned.name !== undefined || spawned.on !== undefined || spawned.pinned) {
     throw new InvalidCall(
-      `sharded '${group}': leave out on and name: its actors run on all threads, and its name is set by sharded(…, { name })`,
+      `sharded '${group}': leave out on, pinned and name: its actors run on all threads, and its name is set by sharded(…, { name })`,
     )
   }
 }

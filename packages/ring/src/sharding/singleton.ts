@@ -40,8 +40,10 @@ export function singleton<I extends unknown[], S, H>(
   checkOptions(`singleton '${group}'`, options[0] ?? {}, ['name', 'init'])
   if (isAvailable(b)) throw invalid('an available actor runs on several nodes at once; spawn available(…) by itself')
   return hosted(async (system, spawned) => {
-    if (spawned.name !== undefined || spawned.on !== undefined)
-      throw invalid('leave out on and name: it may run on any node, and its name is set by singleton(…, { name })')
+    if (spawned.name !== undefined || spawned.on !== undefined || spawned.pinned)
+      throw invalid(
+        'leave out on, pinned and name: it may run on any node, and its name is set by singleton(…, { name })',
+      )
     // a host such as `replicated` keeps one actor running by itself, and a shard would only be one more part to lose
     if (isHosted(b)) return await openHosted(system, b, init, name === undefined ? {} : { name })!
     const settings = { group, shards: 1, init, idle: Infinity, table: undefined, isSingleton: true } as const

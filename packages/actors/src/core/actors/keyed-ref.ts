@@ -138,7 +138,7 @@ export class RoutedRef extends ActorRef {
     return Promise.reject(this.#unsupported('move', 'the group decides where its actors run'))
   }
   /** Stops the key's current actor, if there is one. The next message starts a new one. */
-  override stop({ drain = false }: { drain?: boolean } = {}): Promise<void> {
+  protected override stopActor(drain: boolean): Promise<void> {
     const direct = this.#directRef
     if (direct !== undefined) return direct.stop({ drain })
     this.group.core.turnTracker?.running?.stops(this.id)

@@ -181,13 +181,16 @@ export class ActorRef {
     try {
       checkOptions('stop', how, { drain: 'boolean' })
     } catch (error) {
-      return Promise.reject(error as Error)
+      return Promise.reject(error)
     }
+    return this.stopActor(how.drain ?? false)
+  }
+  protected stopActor(drain: boolean): Promise<void> {
     const isSelf = this.owner?.address.equals(this.address) === true
     if (!isSelf) flush(this.owner) // Send the calling actor's held-back tells first, so the stop cannot overtake them.
     const { address } = this
     const { core } = address
-    const stop = (): Promise<void> => core.stop(address, how.drain ?? false, isSelf ? undefined : this.owner)
+    const stop = (): Promise<void> => core.stop(address, drain, isSelf ? undefined : this.owner)
     const ownTurn = isSelf ? this.owner.extra?.transactions?.ownTurn() : undefined
     if (ownTurn !== undefined) return Promise.resolve(ownTurn.onCommit(() => void stop()))
     core.turnTracker?.running?.stops(this.id)

@@ -1,7 +1,6 @@
 // Defines and validates the `balance` option of `createSystem`.
 import { checkOptions } from '../../client/check-options.ts'
 import { InvalidCall, describeValue } from '../errors.ts'
-import { checkFlag, checkOption, checkPositive } from '../option-checks.ts'
 import { type BalancePolicy, balancePolicy } from './policy.ts'
 
 /** How a system balances itself: `createSystem({ balance })`. */
@@ -48,16 +47,12 @@ export function balanceSettings(
     )
   }
   const options = option === 'on' ? {} : option
-  checkOptions(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
+  checkOptions(`${call}: balance`, options, { every: 'positive', moves: 'count', policy: 'function', eager: 'boolean' })
   const {
     every = DEFAULT_ROUND_MS,
     moves = DEFAULT_MAX_MOVES,
     policy = balancePolicy({ moves, rest: every * COOLDOWN_ROUNDS }),
   } = options
-  checkPositive(call, 'balance.every', every)
-  checkPositive(call, 'balance.moves', moves)
-  checkOption(call, 'balance.policy', policy, typeof policy === 'function', 'a function of (view, memory, now)')
   const { eager = options.policy === undefined && options.moves === undefined } = options
-  checkFlag(call, 'balance.eager', eager)
   return { every, moves, policy, eager }
 }

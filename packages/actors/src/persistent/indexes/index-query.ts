@@ -34,7 +34,7 @@ type MayLack = (field: string) => boolean
 
 /** Throws InvalidCall. */
 export function indexQueryOf(group: string, options: FindOptions, mayLack?: MayLack): IndexQuery {
-  checkOptions('findKeys', options, { where: 'any', orderBy: 'any', reverse: 'boolean', limit: 'any', after: 'any' })
+  checkOptions('findKeys', options, { where: 'any', orderBy: 'string', reverse: 'boolean', limit: 'any', after: 'any' })
   const { where = {}, reverse = false, limit = DEFAULT_LIMIT, after } = options
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
     throw new InvalidCall(`limit is ${describeValue(limit)}; it must be a whole number from 1 to ${MAX_LIMIT}`)

@@ -4,6 +4,7 @@
 import type { Context } from '../../api/behavior.ts'
 import type { ArgumentsBefore, HandlerName, SelfCalls } from '../../api/checked.ts'
 import type { ArgumentsOf } from '../../api/ref.ts'
+import { checkOptions } from '../../client/check-options.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import type { MessageChange } from '../../store/contract.ts'
 import { checkName } from '../../store/names.ts'
@@ -68,7 +69,10 @@ export function reminderChange(
   refs: RefHooks,
 ): MessageChange {
   const name = reminderName(method, when?.id)
-  if (isCancellation(when)) return { kind: 'delete', name }
+  if (isCancellation(when)) {
+    if (when !== null) checkOptions('remind', when, ['id', 'cancel'])
+    return { kind: 'delete', name }
+  }
   const { due, rule } = firstTime(when, now)
   const body = encode({ method, args } satisfies CallBody, refs, 'remind: the call')
   return { kind: 'remind', name, body, due, ...(rule !== undefined && { rule, keepTime: true }) }

@@ -51,8 +51,9 @@ const patterns = new Map<string, Schedule>()
 const zones = new Map<string, TimeZone>()
 
 /** Returns a reminder's first due time after `now`, and its rule if it recurs. Throws InvalidCall. */
-export function firstTime(when: When, now: number): { readonly due: number; readonly rule: string | undefined } {
-  checkOptions('remind', when, [...KINDS, 'zone', 'id'])
+export function firstTime(given: When, now: number): { readonly due: number; readonly rule: string | undefined } {
+  checkOptions('remind', given, [...KINDS, 'zone', 'id'])
+  const when = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) as When
   if (KINDS.filter(kind => kind in when).length !== 1 || ('zone' in when && !('cron' in when)))
     throw new InvalidCall('remind: pass one of { at }, { in }, { every } and { cron, zone }')
   if ('at' in when) {

@@ -101,11 +101,9 @@ export class Shutdown {
 
   async leave(options: CloseOptions = {}): Promise<Drained> {
     checkOptions('leave', options, ['deadline'])
-    const { deadline } = options
-    const isFirm = deadline !== undefined || this.cluster === undefined
-    return await (this.#leaving ??= this.#leave(
-      this.#deadlineIn(timeToMove('leave', deadline ?? LEAVE_TIMEOUT_MS), isFirm),
-    ))
+    const { deadline = LEAVE_TIMEOUT_MS } = options
+    const isFirm = options.deadline !== undefined || this.cluster === undefined
+    return await (this.#leaving ??= this.#leave(this.#deadlineIn(timeToMove('leave', deadline), isFirm)))
   }
   /** A leave without its close, for a process that must exit on time. Its moves end early, after `moveMs`. */
   handOver(ms: number, moveMs: number): Promise<Drained> {

@@ -54,7 +54,9 @@ export async function prepareNode({ name, recover }: NodeOptions, dataDir: strin
  * `node: { recover }`. Whatever had not reached this disk is lost. Rejects with InvalidCall if the node still runs, or the
  * folder has no data.
  */
-export async function markForRecovery({ dataDir, node }: { dataDir: string; node: string }): Promise<void> {
+export async function markForRecovery(options: { dataDir: string; node: string }): Promise<void> {
+  checkOptions('markForRecovery', options, ['dataDir', 'node'])
+  const { dataDir, node } = options
   if (typeof dataDir !== 'string' || dataDir === '' || typeof node !== 'string' || !isNodeName(node))
     throw new InvalidCall("markForRecovery: it takes { dataDir, node }: the node's folder, and its name")
   await beginRecovery(dataPath('markForRecovery: dataDir', dataDir), node, randomUUID(), 'recover')

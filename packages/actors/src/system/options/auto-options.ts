@@ -46,9 +46,9 @@ const JOIN_TIMEOUT_MS = 30_000
 /** Fills in the defaults that `auto` brings. Other options pass unchanged. */
 export function withAutoDefaults(node: AnyNodeOptions, dataDir: string | undefined): NamedNodeOptions {
   const options = (node === 'auto' ? { auto: true } : node) as Partial<NamedNodeOptions>
-  const { auto = false, name, within = JOIN_TIMEOUT_MS } = options
-  if (typeof options !== 'object')
+  if (typeof options !== 'object' || options === null)
     throw invalidNode(`${describeValue(node)} is neither 'auto' nor an object of options`)
+  const { auto = false, name, within = JOIN_TIMEOUT_MS } = options
   checkFlag(NODE_CALL, 'auto', auto)
   if (!auto) return options as NodeOptions
   if (name === undefined && dataDir !== undefined)

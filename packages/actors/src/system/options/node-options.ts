@@ -12,7 +12,7 @@ import {
   type NodeTransport,
   type Reach,
 } from '../../core/peers/node-settings.ts'
-import { checkFlag, checkOption, checkTimeout } from '../../core/option-checks.ts'
+import { checkOption } from '../../core/option-checks.ts'
 
 /** How this process joins a cluster: `createSystem({ node })`. docs/cluster/nodes.md explains each step. */
 export interface NodeOptions {
@@ -105,23 +105,24 @@ export type UnresolvedNodeSettings = Omit<NodeSettings, 'tls'> & { readonly tls:
 /** Returns the default Unix socket addresses of a node on this machine. */
 export type SocketsOf = (cluster: string, name: string) => readonly string[]
 
-const NODE_OPTION_KEYS = [
-  'name',
-  'cluster',
-  'listen',
-  'advertise',
-  'join',
-  'expect',
-  'secret',
-  'tls',
-  'insecure',
-  'paths',
-  'over',
-  'zone',
-  'hosts',
-  'within',
-  'recover',
-] satisfies (keyof NodeOptions)[]
+const NODE_OPTIONS = {
+  name: 'any',
+  cluster: 'any',
+  listen: 'any',
+  advertise: 'any',
+  join: 'any',
+  expect: 'any',
+  secret: 'any',
+  tls: 'any',
+  insecure: 'boolean',
+  paths: 'boolean',
+  over: 'any',
+  zone: 'any',
+  hosts: 'boolean',
+  within: 'ms',
+  recover: 'any',
+  auto: 'any', // auto-options.ts has taken it out, but a misspelling of it arrives here
+} as const
 const MAX_ZONE_LENGTH = 64
 const MAX_NODES = 1_024
 const ADDRESS = /^(unix:.|tcp:\/\/[^/]+:\d{1,5}$)/
@@ -138,18 +139,19 @@ export const invalidNode = (why: string): InvalidCall => new InvalidCall(`${NODE
  * InvalidCall.
  */
 export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): UnresolvedNodeSettings {
-  checkOptions(NODE_CALL, options, NODE_OPTION_KEYS)
+  checkOptions(NODE_CALL, options, NODE_OPTIONS)
   const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '', expect = 1 } = options
-  checkOption(NODE_CALL, 'insecure', insecure, typeof insecure === 'boolean', 'true or false')
+  if (tls !== undefined && typeof tls !== 'function')
+    checkOptions(`${NODE_CALL}: tls`, tls, { key: 'any', cert: 'any', ca: 'any', serverName: 'name' })
   for (const [what, value] of Object.entries({ name, cluster })) {
     if (typeof value === 'string' && isNodeName(value)) continue
     throw invalidNode(`${what} is ${describeValue(value)}; it must have 1 to 64 letters, digits, _, . and -`)
   }
   const over = checkTransport(options)
-  const { paths } = options
-  const listen = addresses('listen', options.listen ?? name, cluster, socketsOf)
-  const advertise = addresses('advertise', options.advertise ?? [], cluster, socketsOf)
-  const seeds = addresses('join', options.join ?? [], cluster, socketsOf)
+  const { paths, listen: givenListen = name, advertise: givenAdvertise = [], join = [] } = options
+  const listen = addresses('listen', givenListen, cluster, socketsOf)
+  const advertise = addresses('advertise', givenAdvertise, cluster, socketsOf)
+  const seeds = addresses('join', join, cluster, socketsOf)
   if (secret !== undefined && (typeof secret !== 'string' || secret.length < 16)) {
     throw invalidNode(`secret must have at least 16 characters, the same on all nodes`)
   }
@@ -159,8 +161,6 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
   checkReachable(listen, advertise)
   const isNodeCount = Number.isInteger(expect) && expect >= 1 && expect <= MAX_NODES
   checkOption(NODE_CALL, 'expect', expect, isNodeCount, `an integer from 1 to ${MAX_NODES}`)
-  checkTimeout(NODE_CALL, 'within', options.within)
-  checkFlag(NODE_CALL, 'paths', paths)
   const isZone = typeof zone === 'string' && zone.length <= MAX_ZONE_LENGTH
   checkOption(NODE_CALL, 'zone', zone, isZone, `a string of at most ${MAX_ZONE_LENGTH} characters`)
   // Threads open TCP ports only if the options ask for that.
@@ -171,7 +171,7 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
       : reachOf([...threadAddresses, ...socketsOf(cluster, name)], advertise, over !== undefined)
   const nodeAddresses = over ? { listen: [], advertise: [] } : { listen, advertise }
   const isOwn = (address: string): boolean => listen.includes(address) || advertise.includes(address)
-  const others = [options.join ?? []].flat().filter(entry => !addresses('join', entry, cluster, socketsOf).some(isOwn))
+  const others = [join].flat().filter(entry => !addresses('join', entry, cluster, socketsOf).some(isOwn))
   return {
     name,
     incarnation: now,
@@ -192,7 +192,6 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
 }
 
 function checkHosts({ hosts = true, recover }: NodeOptions): boolean {
-  checkFlag(NODE_CALL, 'hosts', hosts)
   if (!hosts && recover !== undefined)
     throw invalidNode('a node with hosts: false has no data to recover: leave out recover')
   return hosts

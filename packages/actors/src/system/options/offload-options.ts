@@ -1,16 +1,10 @@
 // The option `offload` of a system, which sizes the pool of `run`. Its names are those of Piscina.
 import { checkOptions } from '../../client/check-options.ts'
-import { checkOption, checkPositive } from '../../core/option-checks.ts'
+import { checkOption } from '../../core/option-checks.ts'
 import type { OffloadSettings } from '../../runtime/offload/offloading.ts'
 import type { ResourceLimits } from '../../runtime/threads/workers.ts'
 
 const MAX_THREADS = 1_024
-const RESOURCE_LIMITS = [
-  'maxOldGenerationSizeMb',
-  'maxYoungGenerationSizeMb',
-  'codeRangeSizeMb',
-  'stackSizeMb',
-] as const
 
 /** The pool of threads that run offloaded functions. */
 export interface OffloadOptions {
@@ -35,9 +29,15 @@ export function checkOffloadOptions(call: string, options: OffloadOptions = {}):
   }
   if (maxThreads !== undefined) checkCount('maxThreads', maxThreads, 1, MAX_THREADS)
   checkCount('minThreads', minThreads, 0, maxThreads ?? MAX_THREADS)
-  if (resourceLimits !== undefined) {
-    checkOptions(`${call}: offload.resourceLimits`, resourceLimits, RESOURCE_LIMITS)
-    for (const name of RESOURCE_LIMITS) checkPositive(call, `offload.resourceLimits.${name}`, resourceLimits[name])
-  }
+  checkResourceLimits(`${call}: offload.resourceLimits`, resourceLimits)
   return { minThreads, maxThreads, resourceLimits }
+}
+
+export function checkResourceLimits(call: string, limits: ResourceLimits = {}): void {
+  checkOptions(call, limits, {
+    maxOldGenerationSizeMb: 'positive',
+    maxYoungGenerationSizeMb: 'positive',
+    codeRangeSizeMb: 'positive',
+    stackSizeMb: 'positive',
+  })
 }

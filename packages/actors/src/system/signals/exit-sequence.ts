@@ -185,7 +185,8 @@ export async function closeIdleUntil(server: Server, closed: Promise<object | tr
     if (!server.listening) (server as { closeIdleConnections?(): void }).closeIdleConnections?.()
 }
 
-function checkSignalOptions(options: SignalOptions): void {
+/** Throws InvalidCall. */
+export function checkSignalOptions(options: SignalOptions): void {
   checkOptions('leaveOnSignal', options, ['deadline', 'delay', 'probes', 'servers', 'after'])
   const { deadline = DEFAULT_DEADLINE_MS, delay = 0, probes = 0, servers = [], after = () => {} } = options
   const check = (name: keyof SignalOptions, isValid: boolean, wanted: string): void =>
@@ -193,7 +194,9 @@ function checkSignalOptions(options: SignalOptions): void {
   const isDeadline = typeof deadline === 'number' && deadline > 0 && deadline <= MAX_DEADLINE_MS
   check('deadline', isDeadline, 'a number of ms, above 0 and below 2³¹')
   check('delay', typeof delay === 'number' && delay >= 0 && delay < deadline, 'a number of ms below the deadline')
-  check('probes', Number.isInteger(typeof probes === 'object' ? probes?.port : probes), 'a port, or { port, host }')
+  if (typeof probes === 'object') checkOptions('leaveOnSignal: probes', probes, { port: 'whole', host: 'name' })
+  const port = typeof probes === 'object' ? probes.port : probes
+  check('probes', Number.isInteger(port) && port >= 0 && port <= 65_535, 'a port, or { port, host }')
   const areServers = Array.isArray(servers) && servers.every(server => typeof server?.close === 'function')
   check('servers', areServers, 'a list of objects that have close()')
   check('after', typeof after === 'function', 'a function')

@@ -10,7 +10,7 @@ import { checkOptions } from '../../client/check-options.ts'
 import type { Address } from '../../core/actors/address.ts'
 import { FLUSH, PASSIVATE_IF_IDLE } from '../../core/behaviors/built-in.ts'
 import type { RootSpawnOptions, SpawnOptions } from '../../core/context/spawn.ts'
-import { describeValue, InvalidCall, MoveFailed } from '../../core/errors.ts'
+import { MoveFailed } from '../../core/errors.ts'
 import { workLimitOf } from '../../core/supervision/settling.ts'
 import type { BalanceThread } from '../../core/balance/thread.ts'
 import type { Cell } from '../../core/turns/cell.ts'
@@ -31,7 +31,6 @@ export interface Disturbances {
   leaves?: boolean
 }
 
-const KINDS = ['moves', 'evictions', 'leaves'] as const
 /** Seeds differ in how much they disturb, from 1 to this. After that many disturbances, their rate has halved. */
 const MAX_INTENSITY = 8
 /** One in so many disturbances is a leave. Each leave doubles this number, as a leave takes many steps. */
@@ -41,11 +40,7 @@ const LEAVE_ONE_IN = 3
 export function checkDisturb(call: string, option: boolean | Disturbances = false): Required<Disturbances> | undefined {
   if (option === false) return undefined
   const kinds = option === true ? {} : option
-  checkOptions(`${call}: disturb`, kinds, KINDS)
-  for (const kind of KINDS) {
-    if (typeof (kinds[kind] ?? true) !== 'boolean')
-      throw new InvalidCall(`${call}: disturb.${kind} is ${describeValue(kinds[kind])}; it must be true or false`)
-  }
+  checkOptions(`${call}: disturb`, kinds, { moves: 'boolean', evictions: 'boolean', leaves: 'boolean' })
   return { moves: kinds.moves ?? true, evictions: kinds.evictions ?? true, leaves: kinds.leaves ?? true }
 }
 

@@ -4,12 +4,13 @@
 // - Each node has its own system, its own threads, and its own clock offset.
 // - An unreachable node becomes suspect after a delay, and up again once it is reachable.
 // - A node is down only when the test kills, expels or closes it, or lets it leave. `disturb` adds nodes of its own.
+import { checkOptions } from '../../client/check-options.ts'
 import { InvalidCall, describeValue } from '../../core/errors.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
 import { runCluster, type SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
-import { checkSimulationOptions, type Simulation, type SimulationOptions } from './simulation.ts'
+import { checkSimulationOptions, type Simulation, SIMULATION_OPTIONS, type SimulationOptions } from './simulation.ts'
 import type { SimulatedStore } from './store.ts'
 
 /** The options of `simulateNodes`. It also takes those of `simulate`, except `balance`. */
@@ -68,11 +69,13 @@ const LINK_WINDOW_BYTES = 2 ** 20
 export async function simulateNodes<T>(
   seed: number,
   run: (cluster: SimulatedNodes) => Promise<T> | T,
-  { nodes = 3, threads = 1, ...options }: NodesOptions = {},
+  options: NodesOptions = {},
 ): Promise<T> {
+  checkOptions('simulateNodes', options, ['nodes', ...SIMULATION_OPTIONS])
+  const { nodes = 3, threads = 1 } = options
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > 26)
     throw new InvalidCall(`simulateNodes: nodes is ${String(nodes)}; it must be a whole number from 1 to 26`)
-  const { count, ...parts } = checkSimulationOptions('simulateNodes', { threads, ...options })
+  const { count, ...parts } = checkSimulationOptions('simulateNodes', { ...options, threads })
   const counts = Array.from({ length: nodes }, () => count)
   return await runCluster(
     { seed, counts, room: LINK_WINDOW_BYTES, ...parts },
@@ -107,9 +110,13 @@ function toPublicApi(cluster: SimCluster, count: number): SimulatedNodes {
       return () => void (blocked.hangs = false)
     },
     expel: name => cluster.expel(of(name)),
-    leave: (name, options) => cluster.leave(of(name), options?.deadline),
-    async join(name, options) {
-      const { count: threadCount } = options === undefined ? { count } : checkSimulationOptions('join', options)
+    async leave(name, options = {}) {
+      checkOptions('leave', options, ['deadline'])
+      return await cluster.leave(of(name), options.deadline)
+    },
+    async join(name, options = {}) {
+      checkOptions('join', options, ['threads'])
+      const { count: threadCount } = options.threads === undefined ? { count } : checkSimulationOptions('join', options)
       if (!isNodeName(name)) throw new InvalidCall(`'${String(name)}' is not the name of a node`)
       if (names().includes(name) && of(name).status !== 'over')
         throw new InvalidCall(`there is a simulated node '${name}' already`)

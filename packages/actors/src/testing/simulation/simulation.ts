@@ -36,6 +36,7 @@ import { Maintenance } from '../../system/cluster/maintenance.ts'
 import { standaloneHealth } from '../../system/cluster/standalone.ts'
 import { Shutdown } from '../../system/closing/shutdown.ts'
 import {
+  checkSignalOptions,
   type ExitingProcess,
   type ExitingSystem,
   ExitSequence,
@@ -51,11 +52,19 @@ import { World, type WorldOptions } from './world.ts'
 
 /**
  * The options of `simulate`. It also takes those of `createSystem`, except `resourceLimits`, `endWhileInspected`,
- * `allowExitOnIdle`, `exitListeners`, `node`, `dataDir` and `store`.
+ * `allowExitOnIdle`, `exitListeners`, `correctClock`, `tracing`, `node`, `dataDir` and `store`.
  */
 export interface SimulationOptions extends Omit<
   SystemOptions,
-  'resourceLimits' | 'endWhileInspected' | 'allowExitOnIdle' | 'exitListeners' | 'node' | 'dataDir' | 'store'
+  | 'resourceLimits'
+  | 'endWhileInspected'
+  | 'allowExitOnIdle'
+  | 'exitListeners'
+  | 'correctClock'
+  | 'tracing'
+  | 'node'
+  | 'dataDir'
+  | 'store'
 > {
   /**
    * The longest virtual time that a message to another thread, or a pause of a thread, takes, in ms. Most take far
@@ -148,6 +157,7 @@ export async function simulate<T>(
   options: SimulationOptions = {},
 ): Promise<T> {
   if (!Number.isSafeInteger(seed)) throw new InvalidCall(`simulate: the seed is a whole number, not ${String(seed)}`)
+  checkOptions('simulate', options, [...SIMULATION_OPTIONS, 'balance'])
   const balance = balanceSettings('simulate', options.balance)
   const onStart = (world: World): void => balance && startBalancing(world.threads[0]!.core, balance)
   return await runWorld({ seed, ...checkSimulationOptions('simulate', options) }, sim => run(sim), onStart)
@@ -295,6 +305,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
   /** It serves no probes, and listens for no real signal, so a program's setup can run unchanged. */
   async leaveOnSignal(options: SignalOptions = {}): Promise<void> {
+    checkSignalOptions(options)
     this.#signalOptions = options
   }
   sigterm(): Promise<number> {
@@ -401,10 +412,10 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
 }
 
-const OPTIONS = [
+/** The options that `simulate` and `simulateNodes` share. */
+export const SIMULATION_OPTIONS = [
   'threads',
   ...limitOptions,
-  'balance',
   'offload',
   'latency',
   'steps',
@@ -414,7 +425,6 @@ const OPTIONS = [
 
 /** Validates a simulation's options and fills in their defaults. `call` names the calling function in errors. */
 export function checkSimulationOptions(call: string, options: SimulationOptions): Omit<SimProcessOptions, 'seed'> {
-  checkOptions(call, options, OPTIONS)
   const { threads = 2 } = options
   if (!Number.isInteger(threads) || threads < 0 || threads > 63) {
     throw new InvalidCall(`${call}: threads is ${threads}; it must be a whole number from 0 to 63`)

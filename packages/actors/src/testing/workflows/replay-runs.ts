@@ -80,7 +80,7 @@ export async function replayRuns<Input>(
   const kind: unknown = options?.store?.kind
   if (kind !== 'sqlite' && kind !== 'postgres')
     throw new InvalidCall('replayRuns needs the option store: sqlite(path) or postgres(url)')
-  checkOptions('replayRuns', options, ['store', 'group', 'onStuck'] satisfies (keyof ReplayOptions)[])
+  checkOptions('replayRuns', options, { store: 'any', group: 'name', onStuck: 'function' })
   const store = await ReadOnlyStore.open(options.store)
   const stopTaking = onStrayRejection(reason => takeHarmless({ asyncContext } as Platform, reason))
   try {

@@ -83,7 +83,7 @@ export function scenarioOf(options: AnyOptions): Scenario {
   for (const name of FUNCTIONS) if (options[name] !== undefined) checkFunction(`crashTest: ${name}`, options[name])
   if (!Number.isSafeInteger(seed))
     throw new InvalidCall(`crashTest: seed is ${describeValue(seed)}; it must be a whole number`)
-  if (!(Symbol.iterator in Object(signals)))
+  if (typeof signals === 'string' || !(Symbol.iterator in Object(signals)))
     throw new InvalidCall('crashTest: signals is a list of { at, name, value }')
   const start = (actors: unknown): unknown[] => [typeof input === 'function' ? input(actors) : input]
   const calls: TimedCall[] = [{ at: 0, method: 'start', args: start }]

@@ -68,7 +68,7 @@ export function deleteRuns<B>(
 
 async function changeRuns(group: unknown, change: BulkChange, options: { where?: object }): Promise<ChangedRuns> {
   const refs = checkPersistentGroup(`${change}Runs`, group)
-  checkOptions(`${change}Runs`, options, ['where'])
+  checkOptions(`${change}Runs`, options, { where: 'object' })
   const { store } = PersistentThread.of(refs.group.core as StoringThread)
   return await changeAllPages(page =>
     store.query(`${change}Runs`, () => changePage(refs, change, { ...options.where }, page)),

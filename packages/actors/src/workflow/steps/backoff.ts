@@ -1,6 +1,7 @@
 // How long a step waits after a failed attempt: by its `backoff`, or as long as its error says.
 //
 // Invariant: the time is stored with the failure, so a replay needs neither the error nor the random number.
+import { checkOptions } from '../../client/check-options.ts'
 import type { StepOptions } from '../context.ts'
 import { backoffMs } from '../../client/backoff.ts'
 
@@ -29,6 +30,7 @@ export class RetryAfter extends Error {
 
   /** `after` is a number of ms, a date, or the text of a Retry-After header, which has seconds or a date. */
   constructor(after: number | Date | string | null | undefined, options: RetryAfterOptions = {}) {
+    checkOptions('RetryAfter', options, { cause: 'any', pausesQueue: 'boolean' })
     const time = typeof after === 'string' ? parseHeader(after) : after
     const valid = Number.isFinite(time?.valueOf()) ? time! : undefined
     const when = valid instanceof Date ? `at ${valid.toISOString()}` : valid === undefined ? 'later' : `in ${valid} ms`

@@ -2,7 +2,7 @@
 // could not even take that change back.
 //
 // Invariant: a joining member counts as working, because the leader makes it a voter only once it has caught up.
-import { quorumsOf } from '../../quorum.ts'
+import { resolveQuorums } from '../../quorum.ts'
 import { nodeOf, quorumSizesFor, type ReplicaSpec } from '../replica-spec.ts'
 import { type MemberChange, votersAfter } from './reconfiguration.ts'
 
@@ -16,7 +16,7 @@ export interface GroupHealth {
 /** Returns why the group cannot decide any change now, if it cannot. */
 export function lackOfQuorum({ spec, voters, working }: GroupHealth): string | undefined {
   const failing = voters.filter(voter => !working.includes(voter))
-  if (voters.length - failing.length >= quorumsOf(voters, quorumSizesFor(spec, voters)).accept) return undefined
+  if (voters.length - failing.length >= resolveQuorums(voters, quorumSizesFor(spec, voters)).accept) return undefined
   return `it has no majority to decide a change, as its replicas on ${nodesIn(failing)} do not work. Bring them back first`
 }
 
@@ -24,7 +24,7 @@ export function lackOfQuorum({ spec, voters, working }: GroupHealth): string | u
 export function lossOfQuorum({ spec, voters, working }: GroupHealth, change: MemberChange): string | undefined {
   const next = votersAfter(change, voters)
   const failing = next.filter(voter => voter !== change.joining && !working.includes(voter))
-  const { prepare, accept } = quorumsOf(next, quorumSizesFor(spec, next))
+  const { prepare, accept } = resolveQuorums(next, quorumSizesFor(spec, next))
   const [left, needed] = [next.length - failing.length, Math.max(prepare, accept)]
   if (left >= needed) return undefined
   return `this change would end its majority: ${left} of ${next.length} replicas would work, and it needs ${needed}. First bring back, replace or remove the replica on ${nodesIn(failing)}`

@@ -9,7 +9,7 @@
 // - A durable group is not founded while absent nodes and lost disks could have all its replicas (hidden-groups.ts).
 // - After a recovery from one disk that node alone is a quorum, so founding needs it until the groups have regrown.
 import { slotOf } from '@troupe/actors/hosting'
-import { quorumsOf } from '../../quorum.ts'
+import { resolveQuorums } from '../../quorum.ts'
 import type { DataNodes } from '../storage/data-nodes.ts'
 import type { NodeData } from '../storage/node-data.ts'
 import { describeHolders, doubtfulNodes, possibleHolders } from './hidden-groups.ts'
@@ -43,7 +43,7 @@ export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
   const hasNamedNodes = requestedNodes?.every(name => up.includes(name)) === true
   if (view.lacksRecoveredNode === true && data.isRegrown !== true && !hasNamedNodes) return { refusal: NOT_REGROWN }
   const members = Array.from({ length: replicas }, (_, at) => String(at))
-  const { prepare, accept } = quorumsOf(members, options.quorums)
+  const { prepare, accept } = resolveQuorums(members, options.quorums)
   const open = (requestedNodes ?? up).filter(name => up.includes(name) && !answers.get(name)?.isDecommissioned)
   const allowed = spec.placement === 'hash' ? byHash(open, spec.group) : open
   const eligible = allowed.filter(name => !spec.isDurable || answers.has(name))

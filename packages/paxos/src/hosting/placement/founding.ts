@@ -6,7 +6,7 @@
 import type { Context } from '@troupe/actors'
 import { sites, environmentOf } from '@troupe/actors/hosting'
 import { goneNodes } from '@troupe/actors/internal'
-import { quorumsOf } from '../../quorum.ts'
+import { resolveQuorums } from '../../quorum.ts'
 import { Census } from '../maintenance/census.ts'
 import { isAbsent } from '../maintenance/group-safety.ts'
 import { NO_DATA_NODES, unseenNodes } from '../storage/data-nodes.ts'
@@ -153,6 +153,6 @@ async function surelyUnstarted(
   if (!spec.isDurable) return up.length === missing.length ? missing : []
   const disks = await syncLists(ctx, nodesOf(ctx))
   const doubtful = doubtfulNodes(disks, spec.founders.length)
-  if (doubtful.length >= quorumsOf(spec.founders, spec.options.quorums).accept) return []
+  if (doubtful.length >= resolveQuorums(spec.founders, spec.options.quorums).accept) return []
   return up.filter(member => !doubtful.includes(nodeOf(member)))
 }

@@ -6,7 +6,7 @@
 import type { Context } from '@troupe/actors'
 import { environmentOf, type Sealed, StoreError } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
-import { quorumsOf } from '../../quorum.ts'
+import { resolveQuorums } from '../../quorum.ts'
 import type { RegistryState } from '../node-replicas.ts'
 import { nodeOf, quorumSizesFor, type ReplicaSpec } from '../replica-spec.ts'
 import { membersAt } from './recovery.ts'
@@ -90,7 +90,7 @@ function listed(
   { last, decided, bytes, isCopy } = EMPTY_LOG,
 ): ListedReplica {
   const { group, member, founders, isDurable, options, version, nodes } = spec
-  const { prepare, accept } = quorumsOf(view.voters, quorumSizesFor(spec, view.voters))
+  const { prepare, accept } = resolveQuorums(view.voters, quorumSizesFor(spec, view.voters))
   return {
     ...view,
     ...{ group, member, founder: founders[0]!, quorum: Math.max(prepare, accept), last, decided, bytes },
