@@ -42,9 +42,14 @@ const consume = goroutine(import.meta, 'consume', async (ctx, jobs: Receiver<num
 })
 const consumer = behavior(import.meta, {
   name: 'consumer',
-  state: (): { jobs?: Channel<number> } => ({}),
-  started: ctx => void ctx.go(consume((ctx.state.jobs ??= ctx.channel())), { localName: 'consume', kind: 'service' }),
-  handlers: { jobs: ctx => ctx.state.jobs!.sender },
+  state: () => ({}),
+  handlers: {
+    jobs(ctx) {
+      const { sender, receiver } = ctx.channel<number>()
+      ctx.go(consume(receiver))
+      return sender
+    },
+  },
 })
 const link = behavior(import.meta, {
   name: 'link',

@@ -14,7 +14,7 @@ beforeEach(() => void (loops = 0))
 const loop = goroutine(import.meta, 'loop', async (ctx, _argument?: unknown) => {
   loops++
   try {
-    while (!ctx.signal.aborted) await ctx.sleep(1_000)
+    for (;;) await ctx.sleep(1_000, { signal: ctx.signal })
   } finally {
     loops--
   }

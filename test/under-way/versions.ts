@@ -7,16 +7,14 @@ const version = Number(query.get('version'))
 const copy = query.get('copy')!
 
 const nap = goroutine(import.meta, `nap ${copy} ${version}`, (ctx, ms: number) => ctx.sleep(ms))
+const idle = goroutine(import.meta, `idle ${copy}`, ctx => ctx.sleep(1e9, { signal: ctx.signal }))
 
 export const napper = behavior(import.meta, {
   name: `napper ${copy}`,
   version,
   state: () => ({ naps: 0 }),
   upgrade: (_from, old: { naps: number }) => old,
-  started(ctx) {
-    const task = ctx.go(nap(1e9), { localName: 'nap', kind: 'service' })
-    ctx.signal.addEventListener('abort', () => void task.stop())
-  },
+  started: ctx => void ctx.go(idle(), { localName: 'idle', kind: 'service' }),
   handlers: {
     nap: (ctx, ms: number) => ctx.pipe(ctx.go(nap(ms)).done, 'woke'),
     woke: ctx => ++ctx.state.naps,
