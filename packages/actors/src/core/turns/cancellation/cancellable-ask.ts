@@ -13,7 +13,7 @@ import { mayGoUnhandled } from '../../actors/harmless-rejections.ts'
 import { TimerNode } from '../../timers.ts'
 import type { Cell } from '../cell.ts'
 import type { Turn, TurnContext } from '../turn.ts'
-import { runningCode } from '../../actors/running-code.ts'
+import { runAs, runningCode } from '../../actors/running-code.ts'
 import type { CancelScope } from './cancel-scope.ts'
 import { shieldOf } from './shields.ts'
 
@@ -161,6 +161,7 @@ export class CancellableAsk extends TimerNode implements Asker {
       this.scope.turnReason = reason
       this.scope.cancel(ofWaits)
     }
-    this.#context?.abort(reason)
+    // A listener of the signal is the turn's code, so its waits are refused too. It would run as the code that cancels.
+    runAs(this.cell.core.platform, { cancellation: this }, () => this.#context?.abort(reason))
   }
 }
