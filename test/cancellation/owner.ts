@@ -11,7 +11,7 @@ export const scripted = goroutine(import.meta, 'scripted', (ctx, code: number, a
 )
 export const call = <T>(body: Body<T>, argument?: T): Start<unknown> => scripted(codeOf(body), argument)
 
-type Order = [code: number, options: Partial<SupervisedOptions>, argument?: unknown]
+type Order = [code: number, options: Omit<SupervisedOptions, 'localName'>, argument?: unknown]
 const start = (ctx: Pick<GoContext, 'go'>, ...[code, options, argument]: Order) =>
   ctx.go(scripted(code, argument), { localName: 'work', ...options })
 

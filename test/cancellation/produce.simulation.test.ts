@@ -169,7 +169,7 @@ const job = goroutine(import.meta, 'job', ctx => read(ctx.produce(count, 'goes o
 const owner = behavior(import.meta, {
   name: 'owner',
   state: () => ({}),
-  handlers: { start: ctx => ctx.go(job(), { localName: 'job' }) },
+  handlers: { start: ctx => ctx.go(job(), { localName: 'job', kind: 'job' }) },
 })
 test('a move does not abort the signal of a producer below a supervised goroutine', () =>
   staged(async ({ a, reports }) => {

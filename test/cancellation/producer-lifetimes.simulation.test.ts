@@ -106,17 +106,15 @@ describe.for([thread(0), thread(1), node('b')])('on %j', on => {
     }))
 })
 
-test.for(['job', 'service', undefined] as const)(
-  'a producer ends with the goroutine of kind %s that has started it',
-  kind =>
-    staged(async sim => {
-      const ref = await sim.spawn(owner)
-      const task = await ref.ask.start(
-        codeOf(ctx => ctx.produce(naturals).receive()),
-        kind ? { kind } : {},
-      )
-      expect([await task.done, notes, reports]).toEqual([{ value: 0 }, ['closed'], []])
-    }),
+test.for(['job', 'service'] as const)('a producer ends with the goroutine of kind %s that has started it', kind =>
+  staged(async sim => {
+    const ref = await sim.spawn(owner)
+    const task = await ref.ask.start(
+      codeOf(ctx => ctx.produce(naturals).receive()),
+      { kind },
+    )
+    expect([await task.done, notes, reports]).toEqual([{ value: 0 }, ['closed'], []])
+  }),
 )
 test('a producer outlasts a goroutine that returns its receiver', () =>
   staged(async sim => {
@@ -188,7 +186,7 @@ describe('when a service moves', () => {
       expect(notes).toEqual(['ran', 'again', expect.stringContaining('while it may have held a value')])
     },
   )
-  test.for([30, 60_000])('a ticker of ctx.go that ignores its signal is not awaited (%s ms)', async ms => {
+  test.for([30, 60_000])('a ticker of ctx.go that ignores its signal is awaited for 2 s (%s ms)', async ms => {
     const tick = async (ctx: GoContext, ticks: Channel<number>): Promise<void> => {
       for (;;) await ctx.sleep(ms).then(() => ticks.send(1))
     }
@@ -200,7 +198,7 @@ describe('when a service moves', () => {
       } finally {
         void ticker.stop()
       }
-    }, 500)
+    }, 2_500)
     expect(notes).toEqual(['ran', 'again'])
   })
   test('a goroutine of ctx.go that is asleep delivers its result', async () => {

@@ -8,7 +8,7 @@ import { call, codeOf, owner } from './owner.ts'
 import { note, notes } from './stage.ts'
 
 type Write = { line: string; reply?: Later<void> }
-type State = { writes: Channel<Write>; options: { kind?: 'service'; restart?: true } }
+type State = { writes: Channel<Write> }
 
 async function writeAll(ctx: GoContext, writes: Channel<Write>): Promise<void> {
   for await (const { line, reply } of writes.values({ signal: ctx.signal })) {
@@ -19,7 +19,7 @@ async function writeAll(ctx: GoContext, writes: Channel<Write>): Promise<void> {
 const definition = {
   state: (init: State) => init,
   started: (ctx: Context<State>) =>
-    void ctx.go(call(writeAll, ctx.state.writes), { localName: 'write', ...ctx.state.options }),
+    void ctx.go(call(writeAll, ctx.state.writes), { localName: 'write', kind: 'service' }),
   handlers: {
     async write(ctx: Context<State>, line: string) {
       const reply = ctx.later<void>()
@@ -46,8 +46,8 @@ let clock: Simulation
 const slow = workflow(import.meta, { name: 'slow', run: ctx => ctx.step('wait', () => clock.sleep(3_600_000)) })
 
 const sigterm = (sim: Simulation): Promise<number> => sim.leaveOnSignal({ deadline: 20_000 }).then(() => sim.sigterm())
-const spawnArchive = (sim: Simulation, options: State['options'] = { kind: 'service' }, code = archive) =>
-  sim.spawn(code, { writes: sim.channel<Write>({ capacity: 100 }), options }, { on: thread(1) })
+const spawnArchive = (sim: Simulation, code = archive) =>
+  sim.spawn(code, { writes: sim.channel<Write>({ capacity: 100 }) }, { on: thread(1) })
 
 describe.for([0, 1])('with %i nodes', nodes => {
   const staged = (run: (sim: Simulation) => Promise<void>): Promise<void> => {
@@ -60,24 +60,16 @@ describe.for([0, 1])('with %i nodes', nodes => {
 
   describe.for(['SIGTERM', 'leave', 'close'] as const)('%s', way => {
     const end = (sim: Simulation): Promise<unknown> => (way === 'SIGTERM' ? sigterm(sim) : sim[way]())
-    test.for([
-      ['write', { kind: 'service' }],
-      ['write', { restart: true }],
-      ['enqueue', { kind: 'service' }],
-      ['enqueue', {}],
-    ] as const)('lets a stopping hook %s through a goroutine with the options %j', ([how, options]) =>
+    test.for(['write', 'enqueue'] as const)('lets a stopping hook %s through a service', how =>
       staged(async sim => {
-        await sim.spawn(meter, { target: await spawnArchive(sim, options), how })
+        await sim.spawn(meter, { target: await spawnArchive(sim), how })
         await end(sim)
-        // A plain close stops a goroutine without a kind together with its actor.
-        expect(notes).toEqual(
-          way === 'close' && how === 'enqueue' && !('kind' in options) ? expect.arrayContaining(['a']) : ['a', 'b'],
-        )
+        expect(notes).toEqual(['a', 'b'])
       }),
     )
     test('a shutdown lets a service finish its writes before the stopping hook of its own actor runs', () =>
       staged(async sim => {
-        await sim.spawn(meter, { target: await spawnArchive(sim, undefined, tidyArchive), how: 'enqueue' })
+        await sim.spawn(meter, { target: await spawnArchive(sim, tidyArchive), how: 'enqueue' })
         await end(sim)
         expect(notes).toEqual(['a', 'b', 'stopping'])
       }))

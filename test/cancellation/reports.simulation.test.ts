@@ -32,7 +32,7 @@ const failing = goroutine(import.meta, 'failing', async ctx => {
 })
 const cleaner = goroutine(import.meta, 'cleaner', async (ctx, kind: keyof typeof ERRORS) => {
   const stop = await ctx.sleep(HOUR_MS).catch((error: unknown) => error)
-  await ctx.sleep(1_000)
+  await ctx.shield(() => ctx.sleep(1_000))
   throw ERRORS[kind](stop)
 })
 const worker = goroutine(import.meta, 'worker', async (ctx, jobs: Channel<number>) => {
@@ -69,7 +69,7 @@ const owner = behavior(import.meta, {
   name: 'owner',
   state: () => ({}),
   handlers: {
-    named: ctx => void ctx.go(longGroup(), { localName: 'work' }),
+    named: ctx => void ctx.go(longGroup(), { localName: 'work', kind: 'service' }),
     unnamed: ctx => void ctx.go(longGroup()),
   },
 })
@@ -78,7 +78,8 @@ test.for(['named', 'unnamed'] as const)('a leave says what becomes of a goroutin
     await (await sim.spawn(owner, undefined, { on: node('b') })).ask[how]()
     const { left } = await cluster.leave('b')
     const isNamed = how === 'named'
-    expect(logs).toEqual([expect.stringContaining(isNamed ? 'shorten its jobs' : 'localName')])
+    const advice = isNamed ? ['pass its ctx.signal', 'shorten its jobs'] : ['localName']
+    expect(logs).toEqual(advice.map(text => expect.stringContaining(text)))
     expect(left[0]!.why).toContain(isNamed ? 'starts again' : 'stays on its thread')
     expect(left.some(({ why }) => why.includes('stays'))).toBe(!isNamed)
   }),

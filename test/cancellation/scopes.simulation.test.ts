@@ -1,4 +1,4 @@
-// A cancellation is never lost, loses no value, lets `finally` clean up, and restarts no actor.
+// A cancellation is never lost, loses no value, lets a shield clean up, and restarts no actor.
 import {
   after,
   behavior,
@@ -45,8 +45,8 @@ const borrower = goroutine(import.meta, 'borrower', async (ctx, tokens: Channel<
   try {
     await (plan.wait in WAITS ? WAITS[plan.wait as keyof typeof WAITS](ctx, plan) : pause(1_000))
   } finally {
-    await tokens.send(1)
-    if (ctx.signal.aborted) await tokens.send(2, { deadline: 1_000 })
+    await ctx.shield(() => tokens.send(1))
+    if (ctx.signal.aborted) await ctx.shield(() => tokens.send(2, { deadline: 1_000 }))
   }
 })
 
@@ -74,24 +74,12 @@ const tidy = goroutine(import.meta, 'tidy', async (ctx, to?: Ref<typeof worker>)
   try {
     await (to?.ask.work('running') ?? ctx.go(napper()).done)
   } finally {
-    await ctx.sleep(10)
-    notes.push(await to?.ask.work('brief'))
+    await ctx.shield(async () => {
+      await ctx.sleep(10)
+      notes.push(await to?.ask.work('brief'))
+    })
   }
 })
-
-const releaser = goroutine(import.meta, 'releaser', async (ctx, slots: Channel<number>) => {
-  await slots.send(1)
-  await pause(1_000)
-  await ctx.sleep(0, { signal: ctx.signal }).catch(() => {})
-  notes.push((await slots.receive()).value)
-})
-test('a goroutine that has consumed its pending stop can receive', () =>
-  staged(async sim => {
-    const task = sim.go(releaser(sim.channel<number>({ capacity: 1 })))
-    await sim.sleep(500)
-    await task.stop()
-    expect(notes).toEqual([1])
-  }))
 
 describe.for(PLACES)('a stopped goroutine on %o', on => {
   const waits = ['`ctx.signal`', 'ask, `cancellable` handler', 'lock', 'a promise of its own']
@@ -120,7 +108,7 @@ describe.for(PLACES)('a stopped goroutine on %o', on => {
       await to.with({ deadline: 500 }).ask.pause(0)
     }),
   )
-  test('sleeps and asks in finally after a cancelled ask, or a task', () =>
+  test('sleeps and asks in a shield after a cancelled ask, or a task', () =>
     staged(async sim => {
       const tasks = [sim.go(tidy(await sim.spawn(worker)), { on }), sim.go(tidy(), { on })]
       await sim.sleep(500)
@@ -137,7 +125,11 @@ const desk = behavior(import.meta, {
       if (pauseMs > 0) await pause(pauseMs)
       notes.push((await ctx.state.jobs.receive().catch(() => ctx.state.jobs.receive())).value)
     },
-    giveBack: ctx => ctx.state.jobs.receive().finally((): unknown => ctx.state.jobs.send(7)),
+    giveBack: ctx => ctx.state.jobs.receive().finally((): unknown => ctx.shield(() => ctx.state.jobs.send(7))),
+    async useSlot(ctx) {
+      await ctx.state.jobs.send(1)
+      await ctx.shield(() => ctx.state.jobs.receive())
+    },
     async pipes(ctx) {
       ctx.pipe(ctx.state.jobs.receive(), 'received')
       await pause(1_000)
@@ -147,6 +139,7 @@ const desk = behavior(import.meta, {
   options: {
     next: { cancellable: true, readonly: true },
     giveBack: { cancellable: true },
+    useSlot: { cancellable: true },
     pipes: { cancellable: true },
   },
 })
@@ -159,7 +152,7 @@ describe.for(PLACES)('a cancelled handler on %o', on => {
       const [impatient, patient] = [ref.with({ deadline: 200 }).ask.next(pauseMs), ref.ask.next(0)]
       await Promise.allSettled([impatient, sim.sleep(400)])
       await Promise.all([jobs.send(1), jobs.send(2), patient, sim.sleep(500)])
-      expect(notes).toEqual([1])
+      expect(notes.toSorted()).toEqual([1, expect.stringContaining("a send or receive of 'desk' was refused")])
     }),
   )
   test('loses no value that is on its way', () =>
@@ -172,7 +165,18 @@ describe.for(PLACES)('a cancelled handler on %o', on => {
         await Promise.allSettled([ref.with({ deadline: 100 }).ask.next(0), sent, sim.sleep(300)])
         if (!notes.includes(value)) await ref.ask.next(0)
       }
-      expect(notes).toEqual(values)
+      expect(notes.filter(note => !String(note).includes('was refused'))).toEqual(values)
+    }))
+  test('leaves no slot of a semaphore taken, if it gets one just as it is cancelled', () =>
+    staged(async sim => {
+      const slots = sim.channel<number>({ capacity: 1 })
+      const ref = await sim.spawn(desk, slots, { on })
+      for (let freedAfterMs = 90; freedAfterMs < 110; freedAfterMs++) {
+        await slots.send(0, { deadline: 100 })
+        const freed = sim.sleep(freedAfterMs).then(() => slots.receive())
+        await Promise.allSettled([ref.with({ deadline: 100 }).ask.useSlot(), freed, sim.sleep(300)])
+      }
+      expect([slots.tryReceive(), notes]).toEqual([undefined, []])
     }))
   test('sends in finally, and leaves a piped receive alone', () =>
     staged(async sim => {
@@ -297,7 +301,10 @@ const root = goroutine(import.meta, 'root', async (ctx, tree: Tree) => void (awa
 const owner = behavior(import.meta, {
   name: 'owner',
   state: (tree: Tree) => ({ tree }),
-  started: ctx => void ctx.go(root(ctx.state.tree)),
+  started(ctx) {
+    const { tree } = ctx.state
+    ctx.go(root(tree), { localName: 'root', kind: tree === 'a job that is a group' ? 'job' : 'service' })
+  },
   handlers: {},
 })
 
@@ -306,7 +313,7 @@ test.for(Object.keys(TREES) as Tree[])('a leave cuts nothing of %s', tree =>
     await sim.spawn(owner, tree, { on: node('b') })
     await sim.sleep(500)
     const left = cluster.leave('b')
-    expect(await msOf(sim, left)).toBeLessThan(tree === 'a sleep with its signal' ? 2_000 : 18_000)
+    expect(await msOf(sim, left)).toBeLessThan(tree === 'a job that is a group' ? 18_000 : 2_000)
     expect([(await left).cut, notes]).toEqual([undefined, tree === 'a job that is a group' ? ['done'] : []])
   }),
 )

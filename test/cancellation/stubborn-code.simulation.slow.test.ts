@@ -2,7 +2,7 @@
 import { behavior, type Channel, type GoContext, node, offload, type Ref } from '@troupe/actors'
 import { type LockServer, lockServer, mutex } from '@troupe/lock'
 import { describe, expect, test } from 'vitest'
-import { call, codeOf, owner } from './owner.ts'
+import { call, codeOf, owner, scripted } from './owner.ts'
 import { note, notes, pause, reports, staged } from './stage.ts'
 import { HOUR_MS, slow } from './waits.ts'
 
@@ -26,7 +26,7 @@ const WAITS: Record<string, (ctx: GoContext, props: Props) => Promise<unknown>> 
 /** A frozen thread gets here without any simulated time passing. */
 const MAX_ROUNDS = 5_000
 
-describe.for([{}, { kind: 'service' }] as const)('ctx.go with %j', options => {
+describe.for([{ kind: 'job' }, { kind: 'service' }] as const)('ctx.go with %j', options => {
   test.for(Object.keys(WAITS))('a loop that catches the abort of %s is cut after a move, and starts again', name =>
     staged(async sim => {
       const props = { channel: sim.channel(), slow: await sim.spawn(slow), locks: await sim.spawn(lockServer) }
@@ -79,7 +79,7 @@ const patient = behavior(import.meta, {
     else
       ctx.go(
         call(own => own.sleep(1).then(() => fail(own))),
-        { localName: 'work', restart: true },
+        { localName: 'work', kind: 'job', restart: true },
       )
   },
   handlers: { fail: ctx => fail(ctx) },
@@ -121,8 +121,13 @@ describe.for<[string, capacity: number, usesSignal: boolean, Cleanup]>([
 })
 
 test.for([
-  ['lets a service ask an actor', { kind: 'service' }, ['clean'], []],
-  ['logs the failed ask of another goroutine', {}, [], [expect.stringContaining('threw while it was being stopped')]],
+  ['lets a service ask an actor', { localName: 'work', kind: 'service' }, ['clean'], []],
+  [
+    'logs the failed ask of a goroutine without a name',
+    {},
+    [],
+    [expect.stringContaining('threw while it was being stopped')],
+  ],
 ] as const)('system.close() with a shielded cleanup %s', ([, options, expected, warnings]) =>
   staged(async (_sim, cluster) => {
     const sim = cluster.system('b')
@@ -130,7 +135,9 @@ test.for([
     const code = codeOf((ctx, to: Ref<typeof owner>) =>
       idle(ctx).finally((): unknown => ctx.shield(() => ctx.sleep(300).then(() => to.ask.inHandler(save, 0)))),
     )
-    await sim.spawn(owner, [[code, options, await sim.spawn(owner)]])
+    const start = codeOf(async (ctx, to: Ref<typeof owner>) => void ctx.go(scripted(code, to), options))
+    const to = await sim.spawn(owner)
+    await (await sim.spawn(owner)).ask.inHandler(start, to)
     await sim.sleep(100).then(() => sim.close())
     expect([notes, reports.filter(report => report !== 'stopped')]).toEqual([expected, warnings])
   }),

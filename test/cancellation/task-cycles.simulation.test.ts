@@ -16,7 +16,7 @@ const saver = goroutine(import.meta, 'saver', async (_ctx, owner: Ref<{ save(): 
     .catch((error: Error) => events.push(error.name))
 })
 
-const OPTIONS = { plain: {}, remote: { on: thread(0) }, supervised: { localName: 'saver' } }
+const OPTIONS = { plain: {}, remote: { on: thread(0) }, supervised: { localName: 'saver', kind: 'job' } } as const
 const WAITS = {
   'returns stop()': task => task.stop(),
   'awaits stop()': async task => await task.stop(),

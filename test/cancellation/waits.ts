@@ -60,7 +60,7 @@ export const failing = goroutine(import.meta, 'failing', async ctx => {
 export const starter = behavior(import.meta, {
   name: 'starter',
   state: (plan: Plan) => plan,
-  started: ctx => void ctx.go(waiting(ctx.state)),
+  started: ctx => void ctx.go(waiting(ctx.state), { localName: 'wait', kind: 'job' }),
   handlers: {},
 })
 export const handling = behavior(import.meta, {

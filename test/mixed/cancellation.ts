@@ -35,7 +35,7 @@ export const root = goroutine(import.meta, 'mixed.root', ctx => ctx.go(leaf(), {
 export const treeOwner = behavior(import.meta, {
   name: 'mixed.treeOwner',
   state: () => ({}),
-  started: ctx => void ctx.go(root()),
+  started: ctx => void ctx.go(root(), { localName: 'root', kind: 'service' }),
   handlers: {},
 })
 

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
 import { checkOut, missing, programs, PREVIOUS } from './releases.ts'
 
-test('a supervised goroutine ends and starts again as its actor moves from the previous release, and back', async ({
+test('a service, or a goroutine without a kind, follows its actor from the previous release, and back', async ({
   skip,
 }) => {
   const why = await missing()
@@ -15,7 +15,7 @@ test('a supervised goroutine ends and starts again as its actor moves from the p
   for (const [name, release] of Object.entries(releases))
     await (await cluster.start(name, release)).do('loadSupervised')
 
-  const [updated, rolledBack] = await cluster.member('a').do('movePoller', 'b', 'a')
-  for (const events of [updated, rolledBack]) expect(events).toEqual(['end', 'start'])
+  const afterMoves = await cluster.member('a').do('movePoller', 'b', 'a')
+  expect(afterMoves).toEqual(Array.from({ length: 4 }, () => ['end', 'start']))
   for (const { stderr } of cluster.members) expect(stderr).toBe('')
 })

@@ -8,23 +8,32 @@ export const poll = goroutine(import.meta, 'mixed.poll', async (ctx, events: Sen
 })
 export const poller = behavior(import.meta, {
   name: 'mixed.poller',
-  state: (events: Sender<string>) => ({ events, task: undefined as unknown }),
+  state: (init: { events: Sender<string>; hasKind: boolean }) => ({ ...init, task: undefined as unknown }),
   started(ctx) {
-    ctx.state.task = ctx.go(poll(ctx.state.events), { localName: 'poll' })
+    if (ctx.state.hasKind) ctx.state.task = ctx.go(poll(ctx.state.events), { localName: 'poll', kind: 'service' })
   },
-  handlers: {},
+  handlers: {
+    /** Only 0.8.0 accepts a `localName` without a `kind`. */
+    startWithoutKind: ctx => void (ctx.state.task = ctx.go(poll(ctx.state.events), { localName: 'poll' } as never)),
+  },
 })
 
-/** Returns the two events that follow each move, from the node `older` to `newer` and back. */
+/**
+ * Returns the two events that follow each move, from the node `older` to `newer` and back: first for a service, and then for
+ * a goroutine without a kind.
+ */
 export async function movePoller(system: System, older: string, newer: string): Promise<unknown[][]> {
-  const events = system.channel<string>()
-  const next = async (): Promise<unknown> => (await events.receive()).value
-  const ref = await system.spawn(poller, events.sender, { on: node(older) })
-  await next()
   const afterMoves = []
-  for (const to of [newer, older]) {
-    await ref.move(node(to))
-    afterMoves.push([await next(), await next()])
+  for (const hasKind of [true, false]) {
+    const events = system.channel<string>()
+    const next = async (): Promise<unknown> => (await events.receive()).value
+    const ref = await system.spawn(poller, { events: events.sender, hasKind }, { on: node(older) })
+    if (!hasKind) await ref.ask.startWithoutKind()
+    await next()
+    for (const to of [newer, older]) {
+      await ref.move(node(to))
+      afterMoves.push([await next(), await next()])
+    }
   }
   return afterMoves
 }

@@ -17,7 +17,7 @@ const source = behavior(import.meta, {
     rows(ctx, producer: Producer, then?: 'fail' | 'close') {
       const rows = (ctx.state.rows = ctx.channel<number>({ capacity: 1 }))
       const job = producer === 'throws' ? crash(rows.sender) : produce(rows.sender, 1, 0, 'stay')
-      const task = producer === 'supervised' ? ctx.go(job, { localName: 'rows' }) : ctx.go(job)
+      const task = producer === 'supervised' ? ctx.go(job, { localName: 'rows', kind: 'job' }) : ctx.go(job)
       if (then !== undefined) task.done.catch(error => (then === 'fail' ? rows.fail(error) : rows.close()))
       return rows.receiver
     },

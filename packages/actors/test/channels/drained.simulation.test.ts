@@ -29,7 +29,7 @@ export const queue = behavior(import.meta, {
   state: (kind: string) => ({ kind }) as { kind: string; jobs?: Channel<number>; task: Task<void, number> },
   started(ctx) {
     if (ctx.state.kind === 'channel') ctx.state.jobs ??= ctx.channel({ capacity: 100 })
-    ctx.state.task = ctx.go(consume(ctx.state.jobs), { localName: 'consume', restart: true })
+    ctx.state.task = ctx.go(consume(ctx.state.jobs), { localName: 'consume', kind: 'service' })
   },
   handlers: {
     add: (ctx, job: number) => (ctx.state.jobs ?? ctx.state.task.mailbox).send(job),

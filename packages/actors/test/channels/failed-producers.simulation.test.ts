@@ -60,8 +60,8 @@ const source = behavior(import.meta, {
       const closeSoon = () => sim.sleep(5_000).then(() => out.close())
       const starts: Record<string, () => unknown> = {
         unnamed: () => (ctx.state.task = ctx.go(job)),
-        named: () => (ctx.state.task = ctx.go(job, { localName: 'rows' })),
-        restarting: () => ctx.go(job, { localName: 'rows', restart: true }),
+        named: () => (ctx.state.task = ctx.go(job, { localName: 'rows', kind: 'job' })),
+        restarting: () => ctx.go(job, { localName: 'rows', kind: 'job', restart: true }),
         remote: () => ctx.go(job, { on: node('c') }),
         'in a group': () => ctx.go(group(out)),
         delegating: () => ctx.go(delegate(out)),
@@ -75,7 +75,7 @@ const source = behavior(import.meta, {
         'continued by a callback': () => [ctx.go(job), sim.sleep(5_000).then(() => out.send(2))],
         'passing its error on': () => ctx.go(job).done.catch((error: unknown) => out.fail(error)),
         caught: () => ctx.go(job).done.catch(closeSoon),
-        'named and caught': () => ctx.go(job, { localName: 'rows' }).done.catch(closeSoon),
+        'named and caught': () => ctx.go(job, { localName: 'rows', kind: 'job' }).done.catch(closeSoon),
         'caught by goAll': () => ctx.goAll([job]).catch(closeSoon),
         ignored: () => ctx.go(job).done.catch(() => {}),
         'ignored by goAll': () => ctx.goAll([job]).catch(() => {}),

@@ -50,7 +50,8 @@ export const service = behavior(import.meta, {
     keep: (ctx, out: Sender<number>) => void (ctx.state.kept = out),
     close: ctx => ctx.state.kept!.close(),
     job: async (ctx, out: Sender<number>) => void (await ctx.go(produce(out, 1, 0, 'return')).done),
-    supervise: (ctx, out: Sender<number>) => void ctx.go(produce(out, 1, 0, 'stay'), { localName: 'produce' }),
+    supervise: (ctx, out: Sender<number>) =>
+      void ctx.go(produce(out, 1, 0, 'stay'), { localName: 'produce', kind: 'job' }),
     rows(ctx, capacity: number, count: number) {
       const rows = ctx.channel<number>({ capacity })
       ctx.go(produce(rows.sender, count, 0, 'stay'))

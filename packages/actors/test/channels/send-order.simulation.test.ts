@@ -105,7 +105,7 @@ const counting = goroutine(import.meta, 'counting', async (ctx, to: Sender<numbe
 const counter = behavior(import.meta, {
   name: 'counter',
   state: (to: Sender<number>) => to,
-  started: (ctx, why) => void ctx.go(counting(ctx.state), { on: node(why === 'moved' ? 'c' : 'b', 1) }),
+  started: ctx => void ctx.go(counting(ctx.state), { localName: 'count', kind: 'service' }),
   handlers: {},
 })
 

@@ -33,7 +33,7 @@ const WORK = `TROUPE
   export const owner = behavior(import.meta, {
     name: 'owner',
     state: () => ({}),
-    handlers: { begin: (ctx, ms) => void ctx.go(reporter(ms), { localName: 'job' }) },
+    handlers: { begin: (ctx, ms) => void ctx.go(reporter(ms), { localName: 'job', kind: 'job' }) },
   })
   export const reporter = goroutine(import.meta, 'reporter', (ctx, ms) => ctx.sleep(ms).then(() => console.log('finished')))
   export const cell = behavior(import.meta, {

@@ -1,5 +1,5 @@
 // What goroutines infer and refuse: their arguments, results and mailboxes, and that generic bodies stay generic.
-import { goroutine, thread } from '@troupe/actors'
+import { behavior, goroutine, thread } from '@troupe/actors'
 import type { Channel, Context, GoContext, Goroutine, Scope, Receiver, Sender, Start, System, Task } from '@troupe/actors'
 import type { Simulation } from '@troupe/actors/testing'
 import { counter, type Eq, is } from './basic.ts'
@@ -109,3 +109,40 @@ is<Eq<typeof lazy, number[]>>()
 void system.goAll([size])
 // @ts-expect-error a promise cannot be stopped
 void system.goAll([Promise.resolve(1)])
+
+// ── a localName needs a kind, and a goroutine of started needs a localName ──────────────────────────────────────
+is<Eq<ReturnType<typeof supervised>, Task<number, never>>>()
+function supervised() { return ctx.go(worker(jobs, done), { localName: 'work', kind: 'job' }) }
+// @ts-expect-error the kind is missing
+ctx.go(worker(jobs, done), { localName: 'work' })
+// @ts-expect-error restart is no kind
+ctx.go(worker(jobs, done), { localName: 'work', restart: true })
+const kindless = { localName: 'work', name: 'w1' }
+// @ts-expect-error the kind is missing in a variable, too
+ctx.go(worker(jobs, done), kindless)
+
+const takesContext = (_ctx: Context) => {}
+const takesTypedContext = (_ctx: Context<{ n: number }>) => {}
+export const starter = behavior(import.meta, {
+  name: 'starter',
+  state: () => ({ n: 0 }),
+  started(ctx) {
+    const task = ctx.go(worker(jobs, done), { localName: 'work', kind: 'service' })
+    is<Eq<typeof task, Task<number, never>>>()
+    // @ts-expect-error the localName is missing
+    ctx.go(worker(jobs, done))
+    // @ts-expect-error the localName is missing
+    ctx.go(worker, jobs, done)
+    // @ts-expect-error the localName is missing
+    ctx.go(worker(jobs, done), { on: thread(1) })
+    // @ts-expect-error the kind is missing
+    ctx.go(worker(jobs, done), { localName: 'work' })
+    ctx.produce<Job>(out => copy(jobs, out))
+    void ctx.goAll([worker(jobs, done)])
+    takesContext(ctx)
+    takesTypedContext(ctx)
+    anyHost(ctx)
+  },
+  handlers: { started: ctx => void ctx.go(worker(jobs, done)) },
+})
+export const annotated = behavior(import.meta, { name: 'annotated', state: () => ({ n: 0 }), started: takesTypedContext, handlers: {} })
