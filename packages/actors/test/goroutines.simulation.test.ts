@@ -110,8 +110,8 @@ describe('a stop', () => {
       try {
         await ctx.sleep(1_000)
       } catch (error) {
-        await log.send((error as Error).name)
         if ((error as Error).name === 'TurnEnded') return
+        log.trySend((error as Error).name)
       }
     }
   })

@@ -27,10 +27,10 @@ async function read(jobs: Receiver<number>, how: How): Promise<void> {
   }
 }
 export const worker = goroutine(import.meta, 'worker', (_, jobs: Receiver<number>, how: How) => read(jobs, how))
-export const limited = goroutine(import.meta, 'limited', async (_, slots: Channel<null>) => {
+export const limited = goroutine(import.meta, 'limited', async (ctx, slots: Channel<null>) => {
   await slots.send(null)
   received.push(0)
-  await slots.receive()
+  await ctx.shield(() => slots.receive())
 })
 export const reader = behavior(import.meta, {
   name: 'reader',
@@ -89,7 +89,7 @@ describe.each(Object.entries(PLACES))('a receiver on %s', (_, on) => {
     )
   })
 
-  test('frees its slot of a semaphore if it is stopped during that receive', () =>
+  test('frees its slot of a semaphore if it is stopped during a shielded receive', () =>
     forSeeds(async cluster => {
       const a = cluster.system('a')
       const slots = a.channel<null>({ capacity: 1 })
