@@ -28,7 +28,7 @@ export const reader = goroutine(
     const reference = new Reference()
     try {
       const passes = batchesOf(new FlightFile(path, spelling), reference, repeat, { signal: ctx.signal })
-      for await (const batch of passes) await batches.send(batch)
+      for await (const batch of passes) await batches.send(batch, { signal: ctx.signal })
     } finally {
       batches.close()
     }
