@@ -181,9 +181,8 @@ test.each(['middleware', 'async context'] as const)(
     const [calling, silent] = [await connect(), await connect()]
     expect(await calling({ of: 1, path: '/vault/note', args: ['early'] })).toMatchObject({ event: 'reply' })
     revoke('phone')
-    const reconnect = { event: 'again', data: 0 }
-    expect(await calling({ of: 2, path: '/vault/note', args: ['late'] })).toEqual(reconnect)
-    expect(await silent({ of: 1, path: '/room/said' })).toEqual(reconnect)
+    expect(await calling({ of: 2, path: '/vault/note', args: ['late'] })).toEqual({ event: 'again', data: 0 })
+    expect(await silent({ of: 1, path: '/room/said' })).toMatchObject({ event: 'problem', data: { status: 401 } })
     expect(await ref.ask.ran()).toEqual(['early'])
   },
 )

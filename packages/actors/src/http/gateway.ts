@@ -3,6 +3,7 @@
 //
 // Invariants:
 // - All transports (`fetch`, `node`, WebSockets, NATS) pass the same admission.
+// - Nothing reaches a door over HTTP without passing the application's middleware at its canonical path.
 // - Every response carries the hash of the gateway's API (`troupe-offer`).
 // - Every failure becomes a response with a status. No input from a caller can cause more than that.
 import { createHash } from 'node:crypto'
@@ -20,6 +21,7 @@ import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gatew
 import { answerCheck } from '../system/health/health-checks.ts'
 import type { System } from '../system/system.ts'
 import { Admission } from './access/admission.ts'
+import { watchServers } from './access/carriers.ts'
 import type { CallerTest } from './access/dismissals.ts'
 import { answerFrom, discardBody, type HttpAnswer, responseOf, writeAnswer } from './answer.ts'
 import { Calls } from './calls/calls.ts'
@@ -114,7 +116,7 @@ export class OpenGateway implements ObservedGateway {
   readonly #sockets: Sockets
   readonly #calls: Calls
   readonly #replies: OpenReplies
-  readonly #middleware = new MiddlewareChecks(text => this.#log('warn', text, undefined))
+  readonly #middleware: MiddlewareChecks
   readonly #mounts = new MountedServers(() => this.#endStreams())
   /** The number of requests that have no response yet. */
   #running = 0
@@ -135,10 +137,17 @@ export class OpenGateway implements ObservedGateway {
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(name, door)]))
     this.#limiter = new Limiter(options.limits ?? {})
     this.#admission = new Admission(this.#doors, options, this.#limiter, error => this.#warn(error))
+    this.#middleware = new MiddlewareChecks({
+      base,
+      pathOf: target => this.#admission.pathOf({ target }),
+      serves: path => this.#serves(path),
+      isOwnServer: server => this.servers.has(server),
+      warn: text => this.#log('warn', text, undefined),
+    })
+    watchServers(ALL_FEEDS)
     const rechecked = new RecheckedCalls({
       admission: this.#admission,
       middleware: this.#middleware,
-      isOwnServer: server => this.servers.has(server),
       report: text => this.#log('info', text, undefined),
     })
     this.#calls = new Calls(system, this.#limiter, rechecked, error => this.#problem(error))
@@ -150,7 +159,7 @@ export class OpenGateway implements ObservedGateway {
       limiter: this.#limiter,
       feeds: this.#feeds,
       base,
-      hasDoor: name => this.#doors.has(name),
+      middleware: this.#middleware,
       offer: () => this.offer,
       answer: incoming => this.answer(incoming),
       problem: error => this.#problem(error),
@@ -196,10 +205,13 @@ export class OpenGateway implements ObservedGateway {
       middleware: this.#middleware,
       isOwnServer: server => this.servers.has(server),
       maxMessageBytes: this.#limiter.limits.body,
-      serves: path => [ALL_FEEDS, CLIENT_PATH, OPENAPI_PATH].includes(path) || this.#doors.has(path.split('/', 1)[0]!),
+      serves: path => this.#serves(path),
       isClosing: request => this.#isClosing(request),
     }))
     return (request, socket, head) => upgrades.handle(request, socket, head)
+  }
+  #serves(path: string): boolean {
+    return [ALL_FEEDS, CLIENT_PATH, OPENAPI_PATH].includes(path) || this.#doors.has(path.split('/', 1)[0]!)
   }
   openapi(): object {
     return openapi(this.#doors, this['~base'])
@@ -249,12 +261,14 @@ export class OpenGateway implements ObservedGateway {
     this.#running++
     try {
       const [path, query] = this.#admission.pathOf(incoming)
-      const ofGuest = this[guests].answer(incoming, path, query, isServerClosing || this.#admission.isClosing)
+      const isRespelled = this.#middleware.isRespelled(incoming, path)
+      const isClosing = isServerClosing || this.#admission.isClosing
+      const ofGuest = isRespelled ? undefined : this[guests].answer(incoming, path, query, isClosing)
       if (ofGuest !== undefined) return await ofGuest
       if (path.startsWith(HEALTH_PREFIX)) return answerCheck(path.slice(HEALTH_PREFIX.length), this.system.health())
       cors = this.#admission.checkOrigin(incoming)
       if (isServerClosing && incoming.method !== 'OPTIONS') throw closingDown()
-      answer = await this.#answer(incoming, path, query)
+      answer = await this.#answer(incoming, path, query, isRespelled)
       this.#observe(incoming, startedAt, answer.problem)
     } catch (error) {
       if (error instanceof IdentifyRefusal) {
@@ -325,8 +339,15 @@ export class OpenGateway implements ObservedGateway {
     this.#log('warn', `an anonymous caller has no address, so no rate limit applies to it. ${advice}`, undefined)
   }
 
-  async #answer(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer> {
+  async #answer(
+    incoming: Incoming,
+    path: string,
+    query: string | undefined,
+    isRespelled: boolean,
+  ): Promise<HttpAnswer> {
     if (incoming.method === 'OPTIONS') return { status: 204, headers: preflightHeaders(incoming) }
+    const redirect = isRespelled ? await this.#middleware.passRespelled(incoming, path, query) : undefined
+    if (redirect !== undefined) return redirect
     if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
     const request = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
     if (request.limitKey === undefined && incoming.isLocal !== true) this.#warnOfNoAddress()

@@ -1,7 +1,7 @@
 // Other handlers that a gateway serves below paths of their own, such as the dashboard.
 //
 // Invariants:
-// - A guest does its own admission. It gets only HTTP requests, and none that came over a WebSocket or NATS.
+// - A guest does its own admission. It gets only HTTP requests with canonical paths, and none over a WebSocket or NATS.
 // - A guest's path is not that of a door, or of another guest.
 // - A guest learns when the gateway or its server closes, because a server's close waits for open streams.
 import type { HttpAnswer } from './answer.ts'

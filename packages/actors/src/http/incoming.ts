@@ -23,6 +23,10 @@ export interface Incoming {
   readonly isMessage?: boolean
   /** The request of node:http that has brought this one, if it is known. */
   readonly carrier?: IncomingMessage | undefined
+  /** The application's handler of Requests, if the framework or the application has passed it to `fetch`. */
+  readonly application?: ((request: Request) => Response | Promise<Response>) | undefined
+  /** The copy that has passed the middleware at the canonical path, if this request has another. `identify` gets it. */
+  passed?: Incoming
   /** The async context for an `identify` that runs later, as it may read the caller from an `AsyncLocalStorage`. */
   context?: AsyncResource | undefined
   /** Set if a middleware has passed the request earlier. Returns true if a dismissal has named the caller since. */
@@ -164,9 +168,10 @@ function setHeaders(to: Headers, from: IncomingHttpHeaders): void {
 
 export class WebIncoming implements Incoming {
   readonly #request: Request
+  readonly #context: unknown
   readonly method: string
   readonly target: string
-  readonly address: string | undefined
+  address: string | undefined
   readonly isLocal: boolean
   readonly carrier: IncomingMessage | undefined
   /** True if the gateway has started to read the body, and has not reached its end. */
@@ -175,12 +180,18 @@ export class WebIncoming implements Incoming {
   /** `context` is what the framework passes beside the request. */
   constructor(request: Request, context: unknown) {
     this.#request = request
+    this.#context = context
     this.method = request.method
     const { url } = request
     this.target = url.slice(url.indexOf('/', url.indexOf('//') + 2))
     this.address = peerAddress(request, context)
     this.carrier = (context as FrameworkContext | undefined)?.incoming
     this.isLocal = (context as FrameworkContext | undefined)?.isLocal === true
+  }
+  get application(): Incoming['application'] {
+    const context = Object(this.#context) as FrameworkContext
+    const owner = context.fetch === undefined ? context.server : context
+    return owner?.fetch && (request => owner.fetch!(request, context))
   }
   get body(): AsyncIterable<Uint8Array> | undefined {
     if (this.#request.bodyUsed) throw consumedError()
@@ -213,6 +224,8 @@ export class WebIncoming implements Incoming {
 }
 
 interface BunServer {
+  /** The application's handler. Bun's server has it, and on Deno the application adds it. */
+  fetch?(request: Request, context: unknown): Response | Promise<Response>
   requestIP?(request: Request): { readonly address: string } | null
 }
 /**

@@ -86,7 +86,7 @@ function refOf(door: OpenDoor, key: string | undefined): ActorRef {
 function ruleAllows(rule: Rule | IdentityKind<unknown>, who: Identity | undefined, access: Knock): boolean {
   return '~kind' in rule ? who?.['~identity'] === rule['~kind'] : rule(who, access)
 }
-function decodeSegment(part: string): string {
+export function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part)
   } catch {

@@ -111,7 +111,7 @@ export class Admission {
   async identify(incoming: Incoming): Promise<IdentifiedCaller> {
     if (this.isClosing) throw closingDown()
     if (this.#options.identify === undefined) return ANONYMOUS
-    const request = incoming.request()
+    const request = (incoming.passed ?? incoming).request()
     const dismissals = this.dismissals.watch()
     let who: Identity | Response | undefined
     try {
@@ -174,7 +174,7 @@ export class Admission {
       if (found instanceof Response) throw refusalOf(found.status)
       return keyOf([found]) === keyOf([who]) && resolveRoute(this.#doors, this.pathOf(incoming)[0], who) !== undefined
     }
-    const found = this.#callIdentify(incoming, incoming.request())
+    const found = this.#callIdentify(incoming, (incoming.passed ?? incoming).request())
     return isPromise(found) ? Promise.resolve(found).then(judge) : judge(found)
   }
   #callIdentify(incoming: Incoming, request: Request): ReturnType<NonNullable<GatewayOptions['identify']>> {
@@ -185,7 +185,7 @@ export class Admission {
         return address()
       },
     }
-    const { context } = incoming
+    const { context } = incoming.passed ?? incoming
     return context ? context.runInAsyncScope(identify, undefined, request, peer) : identify(request, peer)
   }
 

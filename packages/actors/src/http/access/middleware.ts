@@ -1,50 +1,91 @@
-// Applies an application's middleware, such as its login, to WebSockets. Node.js gives an upgrade only to the server's
-// `upgrade` listeners. So the gateway passes a copy of the request to the `request` listeners, and sees whether it arrives.
+// Applies an application's middleware, such as its login, to what the middleware has not seen at its canonical path: the
+// upgrade of a WebSocket, the calls and feeds that share a connection, and a request whose path is spelled in another way.
+// The gateway gives the application a copy of the request at that path (application.ts), and sees whether it arrives.
 //
 // Invariants:
-// - A check passes only if its copy has reached this gateway, and the application has left the response a success.
-// - A copy never runs a call or starts a feed.
+// - A check passes only if its copy has reached this gateway at the same path, and the application has left the response
+//   a success.
+// - A copy never runs a call or starts a feed, and is never addressed to the application's other routes.
 // - `identify` sees the headers and the async context as the middleware has left them, and no token that the
 //   middleware has not seen.
+// - What comes from the network, and cannot be checked, is refused or redirected.
 import { AsyncResource } from 'node:async_hooks'
 import { randomUUID } from 'node:crypto'
-import { type IncomingHttpHeaders, IncomingMessage, type Server, ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
-import { PassThrough } from 'node:stream'
+import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'
 import type { HttpAnswer } from '../answer.ts'
-import type { Incoming } from '../incoming.ts'
-import { Denied } from '../problem.ts'
+import { type Incoming, WebIncoming } from '../incoming.ts'
+import { Denied, notFound } from '../problem.ts'
+import { copiesToHandler, copiesToServer, originalHeadersOf, type SendCopy } from './application.ts'
+import {
+  canonicalPath,
+  mountPathOf,
+  pathOfUrl,
+  queryOfUrl,
+  UNUSUAL_URL,
+  withoutDoubleSlashes,
+} from './canonical-path.ts'
+import { carrierOf, isMarked, originalUrlOf } from './carriers.ts'
 
 /** The header that marks a copy, with a random id. Unlike an object's identity, it survives every framework. */
 const CHECK_HEADER = 'troupe-check'
-const CHECK_TIMEOUT_MS = 10_000
-/** The maximum number of paths and tokens for which one WebSocket remembers that they have passed. */
+/** The maximum number of paths and tokens for which one connection remembers that they have passed. */
 const MAX_PASSED = 1_000
-/** The body of a call's copy: no arguments. Middleware may expect that a call has a JSON body. */
-const CALL_BODY = '[]'
-const CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(CALL_BODY.length) }
+/** A longer path with its query and token is checked each time, so that it takes no memory. */
+const MAX_PASSED_CHARS = 16_384
+
+export interface MiddlewareDeps {
+  /** The gateway's option `base`. */
+  readonly base: string
+  /** Returns the path of a target below the base, and its query. Throws Denied. */
+  pathOf(target: string): [path: string, query: string | undefined]
+  /** Returns true if this gateway serves the path, which is relative to the base. */
+  serves(path: string): boolean
+  /** Returns true for a server of `serve`, which has no middleware. */
+  isOwnServer(server: Server): boolean
+  warn(text: string): void
+}
 
 /** A request that the middleware has let through. */
-export interface Passed {
+interface Passed {
   readonly incoming: Incoming
   /** The values of `set-cookie` that the middleware has added to the response. */
   readonly cookies: readonly string[]
 }
 /**
- * Checks a message of a WebSocket: a feed, or a call of the URL path `callTarget`. Resolves with the request whose
+ * Checks a feed (GET) or a call (POST) on a shared connection. `path` is the message's. Resolves with the request whose
  * headers the message inherits. Rejects with Denied.
  */
-export type MessageCheck = (authorization: string | undefined, callTarget?: string) => Promise<Incoming>
+export type MessageCheck = (method: 'GET' | 'POST', path: string, authorization?: string) => Promise<Incoming>
+
+/** The way through the application for the copies of one real request. */
+interface Route {
+  readonly send: SendCopy
+  /** The path at which the application has mounted the gateway. */
+  readonly mountPath: string
+  /** The query of the real request, which may hold a token. */
+  readonly query: string
+  /** The peer of the real request. Bun and Deno report none for a copy. */
+  readonly address?: string | undefined
+}
+/** A copy of a request. `path` is canonical, and relative to the base. */
+interface Copy {
+  readonly method: string
+  readonly path: string
+  readonly query?: string | undefined
+  readonly headers?: IncomingHttpHeaders
+  /** What the log calls the request, if the application seems to have no route for it. */
+  readonly subject?: string
+}
 
 export class MiddlewareChecks {
+  readonly #deps: MiddlewareDeps
   /** The running checks by id, each with its copy once that has arrived. */
   readonly #running = new Map<string, Incoming | undefined>()
-  /** The methods for which a check has passed, or the log has said that none does. */
-  readonly #knownMethods = new Set<string>()
-  readonly #warn: (text: string) => void
+  /** The subjects for which a check has passed, or the log has said that none does. */
+  readonly #knownSubjects = new Set<string>()
 
-  constructor(warn: (text: string) => void) {
-    this.#warn = warn
+  constructor(deps: MiddlewareDeps) {
+    this.#deps = deps
   }
 
   /** Answers the copy of a check. Returns undefined for any other request. */
@@ -56,119 +97,162 @@ export class MiddlewareChecks {
     return { status: 204, headers: { 'cache-control': 'no-store' } }
   }
 
-  /** Passes a copy of `upgrade` to the server's request listeners, as a POST if `callTarget` is given. Rejects with Denied. */
-  async pass(
-    server: Server,
-    upgrade: IncomingMessage,
-    more?: IncomingHttpHeaders,
-    callTarget?: string,
-  ): Promise<Passed> {
-    const method = callTarget === undefined ? 'GET' : 'POST'
-    const outcome = await this.#send(server, upgrade, { ...upgrade.headers, ...more }, callTarget)
-    if (typeof outcome === 'number' && isLoginRefusal(outcome)) throw refusalOf(outcome)
-    const isFirst = !this.#knownMethods.has(method)
-    this.#knownMethods.add(method)
-    if (typeof outcome !== 'number') return outcome
-    if (isFirst) {
-      const refused = callTarget === undefined ? 'a WebSocket' : 'a call on a WebSocket'
-      this.#warn(
-        `${refused} was refused, as the server's request handlers answered ${method} ${callTarget ?? upgrade.url} with ` +
-          `${outcome}. Unless that is your login, let them pass this request to api.node or api.fetch (reported once)`,
-      )
+  /** Returns true if middleware has seen this request at another spelling of `path` than the canonical one. */
+  isRespelled(incoming: Incoming, path: string): boolean {
+    if (incoming.isMessage === true || incoming.isLocal === true) return false
+    const url = urlOf(incoming)
+    if (!UNUSUAL_URL.test(url) && (url === incoming.target || !UNUSUAL_URL.test(incoming.target))) return false
+    return pathOfUrl(url) !== `${mountPathOf(url, path, this.#deps.base)}/${canonicalPath(path)}`
+  }
+  /**
+   * Passes a respelled request through the middleware at its canonical path. If the application is out of reach,
+   * resolves with a redirect to that path. Rejects with Denied.
+   */
+  async passRespelled(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer | undefined> {
+    const canonical = canonicalPath(path)
+    const route = this.#routeOf(incoming, path)
+    if (route === 'own') return undefined
+    if (route === 'unknown') {
+      // the location is relative, as the framework may have stripped a prefix
+      const location = `./${'../'.repeat(path.split('/').length - 1)}${canonical}${query ? `?${query}` : ''}`
+      return { status: 308, headers: { location } }
     }
-    throw refusalOf(outcome)
-  }
-  /** Passes a call of `target` once more, with the headers that `carrier` had before any middleware. Rejects with Denied. */
-  async passAgain(server: Server, carrier: IncomingMessage, target: string): Promise<Incoming> {
-    const { rawHeaders } = carrier
-    const headers = new Headers()
-    for (let at = 0; at < rawHeaders.length; at += 2)
-      if (!rawHeaders[at]!.startsWith(':')) headers.append(rawHeaders[at]!, rawHeaders[at + 1]!)
-    headers.set('host', headers.get('host') ?? String(carrier.headers[':authority']))
-    const outcome = await this.#send(server, carrier, Object.fromEntries(headers), target)
-    if (typeof outcome === 'number') throw refusalOf(outcome)
-    return outcome.incoming
-  }
-  /** Resolves with the copy if it has passed, and otherwise with the status of its response. */
-  async #send(
-    server: Server,
-    original: IncomingMessage,
-    headers: IncomingHttpHeaders,
-    callTarget: string | undefined,
-  ): Promise<Passed | number> {
-    const id = randomUUID()
-    this.#running.set(id, undefined)
-    const copy = copyOf(original, { ...headers, [CHECK_HEADER]: id }, callTarget)
-    const response = await dispatch(server, copy).catch(() => undefined)
-    const incoming = this.#running.get(id)
-    this.#running.delete(id)
-    if (response === undefined || incoming === undefined || response.statusCode >= 300)
-      return response?.statusCode ?? 503
-    return { incoming, cookies: [response.getHeader('set-cookie') ?? []].flat().map(String) }
+    incoming.passed = (await this.#pass(route, { method: incoming.method, path: canonical })).incoming
+    return undefined
   }
 
-  /** Returns the check for the messages of a WebSocket whose `upgrade` has passed as `opened`. */
-  forMessages(server: Server, upgrade: IncomingMessage, opened: Incoming): MessageCheck {
-    const passed = new Map<string, Incoming>()
-    const check: MessageCheck = async (authorization, callTarget) => {
-      if (authorization === undefined && callTarget === undefined) return opened
-      const key = JSON.stringify([authorization, callTarget])
-      if (passed.has(key)) return passed.get(key)!
-      const { incoming } = await this.pass(
-        server,
-        upgrade,
-        authorization === undefined ? {} : { authorization },
-        callTarget,
+  /** Passes the upgrade of a WebSocket at `path`, and returns the check for its messages. Rejects with Denied. */
+  async passUpgrade(server: Server, upgrade: IncomingMessage, path: string): Promise<Passed & { check: MessageCheck }> {
+    const send = copiesToServer(server, upgrade.socket, upgrade.headers)
+    const route = { send, mountPath: this.#deps.base, query: queryOfUrl(upgrade.url!) }
+    const passed = await this.#pass(route, { method: 'GET', path, subject: 'a WebSocket' })
+    return { ...passed, check: this.#checkOfMessages(route) }
+  }
+  /** Returns the check for the feeds of an event stream at `path`, or undefined if they need none. Throws Denied. */
+  forStream(incoming: Incoming, path: string): MessageCheck | undefined {
+    const route = this.#routeOf(incoming, path)
+    if (typeof route !== 'string') return this.#checkOfMessages(route)
+    if (route === 'own' || !isFromNetwork(incoming)) return undefined
+    // a marked request has no carrier only if its caller has left
+    if (!isMarked(incoming))
+      this.#warnOnce(
+        'an unknown application',
+        'feeds were refused, as the gateway cannot pass them through your middleware. Unless the server has just ' +
+          'started, name its handler: api.fetch(request, { ...info, fetch: handler }) (reported once)',
       )
-      if (passed.size >= MAX_PASSED) passed.clear()
-      passed.set(key, incoming)
-      return incoming
+    throw new Denied(503, 'service-unavailable', 'the server cannot check who may follow these feeds', {
+      retryAfter: 1,
+    })
+  }
+  /** Passes an admitted call once more. Resolves with undefined if there is no middleware to ask. Rejects with Denied. */
+  async passAgain(incoming: Incoming): Promise<Incoming | undefined> {
+    const [path, query] = this.#deps.pathOf(incoming.target)
+    const route = this.#routeOf(incoming, path)
+    if (typeof route === 'string') return undefined
+    // the route has the query of a request, but not that of a message
+    const copy = { method: 'POST', path: canonicalPath(path), query: incoming.isMessage === true ? query : undefined }
+    return (await this.#pass(route, copy)).incoming
+  }
+
+  /** Returns 'own' if no middleware stands before the gateway, and 'unknown' if the application is out of reach. */
+  #routeOf(incoming: Incoming, path: string): Route | 'own' | 'unknown' {
+    if (incoming.isLocal === true) return 'own'
+    const carrier = carrierOf(incoming)
+    const server = (carrier?.socket as { server?: Server } | undefined)?.server
+    if (server && (this.#deps.isOwnServer(server) || server.listenerCount('request') === 0)) return 'own'
+    const { application } = incoming
+    const send = server
+      ? copiesToServer(server, carrier!.socket, originalHeadersOf(carrier!))
+      : application && copiesToHandler(application, incoming.request())
+    if (send === undefined) return 'unknown'
+    const url = urlOf(incoming)
+    return {
+      send,
+      mountPath: mountPathOf(url, path, this.#deps.base),
+      query: queryOfUrl(url),
+      address: incoming.address,
     }
-    // one check at a time, so that messages keep their order
+  }
+
+  #checkOfMessages(route: Route): MessageCheck {
+    const passed = new Map<string, Promise<Passed>>()
+    const check: MessageCheck = async (method, target, authorization) => {
+      const [path, query] = this.#deps.pathOf(this.#deps.base + target)
+      if (!path.includes('/')) throw notFound()
+      const headers = { ...(authorization !== undefined && { authorization }) }
+      const copy: Copy =
+        method === 'POST'
+          ? { method, path: canonicalPath(path), headers, subject: 'a call on a WebSocket' }
+          : {
+              method,
+              path: canonicalPath(path),
+              query,
+              headers: { ...headers, accept: 'text/event-stream' },
+              subject: 'a feed',
+            }
+      const key = JSON.stringify(copy)
+      if (passed.size >= MAX_PASSED) passed.clear()
+      const outcome = passed.get(key) ?? this.#pass(route, copy)
+      if (key.length <= MAX_PASSED_CHARS) passed.set(key, outcome)
+      try {
+        return (await outcome).incoming
+      } catch (error) {
+        passed.delete(key)
+        throw error
+      }
+    }
+    // checks run side by side, but end in order, so that messages keep theirs
     let previous: Promise<unknown> = Promise.resolve()
     return (...message) => {
-      const result = previous.then(() => check(...message))
-      previous = result.catch(() => {})
-      return result
+      const result = check(...message)
+      previous = Promise.allSettled([previous, result]).then(() => {})
+      return previous.then(() => result)
     }
   }
-}
 
-/** Builds a request on the real socket, from which middleware may read an address or a certificate. */
-function copyOf(upgrade: IncomingMessage, given: IncomingHttpHeaders, callTarget: string | undefined): IncomingMessage {
-  const headers = { ...given, ...(callTarget !== undefined && CALL_HEADERS) }
-  const request = Object.assign(new IncomingMessage(upgrade.socket), {
-    method: callTarget === undefined ? 'GET' : 'POST',
-    url: callTarget ?? upgrade.url,
-    httpVersion: '1.1',
-    httpVersionMajor: 1,
-    httpVersionMinor: 1,
-    headers,
-    rawHeaders: Object.entries(headers).flatMap(([name, value]) => [name, String(value)]),
-    complete: true,
-  })
-  if (callTarget !== undefined) request.push(CALL_BODY)
-  request.push(null)
-  return request
-}
-
-/** Resolves with the response of the server's listeners, whose bytes are discarded. Rejects if they give none. */
-async function dispatch(server: Server, request: IncomingMessage): Promise<ServerResponse> {
-  const response = new ServerResponse(request)
-  const output = new PassThrough().resume().on('error', () => {})
-  const timer = setTimeout(() => output.destroy(), CHECK_TIMEOUT_MS).unref()
-  response.assignSocket(Object.assign(output, { setTimeout() {} }) as unknown as Socket)
-  response.setHeader('cache-control', 'no-store') // after a `setHeader`, `getHeader` also shows those of `writeHead`
-  try {
-    return await new Promise((resolve, reject) => {
-      response.once('finish', () => resolve(response)).once('close', reject)
-      server.emit('request', request, response)
-    })
-  } finally {
-    clearTimeout(timer)
-    request.resume()
-    output.destroy()
+  async #pass(route: Route, copy: Copy): Promise<Passed> {
+    const { method, path, query, headers, subject } = copy
+    if (!this.#deps.serves(path)) throw notFound()
+    const queries = [query, route.query].filter(Boolean).join('&')
+    const url = `${route.mountPath}/${path}`
+    const id = randomUUID()
+    this.#running.set(id, undefined)
+    const { status, cookies } = await route
+      .send(method, queries === '' ? url : `${url}?${queries}`, { ...headers, [CHECK_HEADER]: id })
+      .catch(() => ({ status: 503, cookies: [] }))
+    const incoming = this.#running.get(id)
+    this.#running.delete(id)
+    if (status < 300 && incoming !== undefined && pathOfUrl(incoming.target) === `${this.#deps.base}/${path}`) {
+      if (subject !== undefined) this.#knownSubjects.add(subject)
+      if (incoming instanceof WebIncoming) incoming.address ??= route.address
+      return { incoming, cookies }
+    }
+    // Next.js redirects a path with `//` before any middleware runs, and so to another key
+    const escaped = status === 308 && path.includes('//') ? withoutDoubleSlashes(path) : path
+    if (escaped !== path) return await this.#pass(route, { ...copy, path: escaped })
+    if (subject !== undefined && !isLoginRefusal(status))
+      this.#warnOnce(
+        subject,
+        `${subject} was refused, as the server's request handlers answered ${method} ${url} with ${status}. ` +
+          'Unless that is your login, let them pass this request to api.node or api.fetch (reported once)',
+      )
+    throw refusalOf(status)
   }
+  #warnOnce(subject: string, text: string): void {
+    if (!this.#knownSubjects.has(subject)) this.#deps.warn(text)
+    this.#knownSubjects.add(subject)
+  }
+}
+
+/** Returns the URL at which the application's middleware has seen a request. */
+function urlOf(incoming: Incoming): string {
+  const carrier = carrierOf(incoming)
+  return carrier === undefined ? incoming.target : originalUrlOf(carrier)
+}
+/** False for a Request that the program has made itself, as a test does. */
+function isFromNetwork(incoming: Incoming): boolean {
+  const { headers } = incoming.request()
+  return incoming.address !== undefined || isMarked(incoming) || headers.has('host') || headers.has('user-agent')
 }
 
 /** True for the statuses with which a login or a rate limit usually answers. Others may mean a missing route. */

@@ -6,7 +6,6 @@
 //   keep their places in the mailbox.
 // - A dropped tell becomes a dead letter, and the log says why.
 import { AsyncResource } from 'node:async_hooks'
-import type { Server } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TroupeError } from '../../core/errors.ts'
 import type { Admission } from '../access/admission.ts'
@@ -22,8 +21,6 @@ const FIRST_RETRY_DELAY_MS = 500
 interface RecheckDeps {
   readonly admission: Admission
   readonly middleware: MiddlewareChecks
-  /** True for a server of `serve`, which has no middleware. */
-  isOwnServer(server: Server): boolean
   report(text: string): void
 }
 
@@ -72,9 +69,7 @@ export class RecheckedCalls {
   }
   async #passesMiddleware({ request }: RunningCall, incoming: Incoming): Promise<boolean> {
     const { admission, middleware } = this.#deps
-    const { carrier, target } = incoming
-    const server = (carrier?.socket as { server?: Server } | undefined)?.server
-    if (!server || this.#deps.isOwnServer(server) || server.listenerCount('request') === 0) return true
-    return await admission.passesAgain(await middleware.passAgain(server, carrier!, target), request)
+    const copy = await middleware.passAgain(incoming)
+    return copy === undefined || (await admission.passesAgain(copy, request))
   }
 }

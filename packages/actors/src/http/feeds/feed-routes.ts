@@ -1,6 +1,6 @@
 // The routes that serve feeds: one feed in an event stream, several in one stream, and those of a WebSocket (sockets.ts).
 //
-// Invariant: each feed passes `admission`, whichever connection carries it.
+// Invariant: each feed passes the middleware of its own path, and `admission`, whichever connection carries it.
 import type { Problem } from '../../client/door-types.ts'
 import { fromJson } from '../../client/value.ts'
 import type { Admission, IdentifiedCaller } from '../access/admission.ts'
@@ -10,6 +10,7 @@ import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type GatewayFeeds, ReplyIsStream } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
 import type { Limiter } from '../access/limits.ts'
+import type { MiddlewareChecks } from '../access/middleware.ts'
 import { eventText, HEARTBEAT, isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
 import { LOOPBACK } from '../access/origins.ts'
 import { Denied } from '../problem.ts'
@@ -26,11 +27,11 @@ const LOCAL_IDLE_TIMEOUT_MS = 3_000
 /** What the HTTP routes for feeds (clients' live subscriptions) need from their gateway. */
 export interface FeedDeps {
   readonly admission: Admission
+  readonly middleware: MiddlewareChecks
   readonly limiter: Limiter
   readonly feeds: GatewayFeeds
   /** The path at which the gateway is mounted. */
   readonly base: string
-  hasDoor(name: string): boolean
   /** Returns the hash of the OpenAPI document, by which clients notice that the API has changed. */
   offer(): string
   /** Admits and answers a call, as if it were a request of its own. Rejects only with IdentifyRefusal. */
@@ -72,6 +73,7 @@ export class FeedRoutes {
   /** Serves several subscriptions in one response of server-sent events. */
   async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
     const caller = await this.identify(incoming)
+    const check = this.#deps.middleware.forStream(incoming, ALL_FEEDS)
     const subscriptions = parseSubscriptions(parseBody(await incoming.read(this.#deps.limiter.limits.body)))
     const sink = new EventSink(HEARTBEAT)
     this.#deps.feeds.addSink(sink, incoming.header('troupe-line'))
@@ -88,7 +90,16 @@ export class FeedRoutes {
         else sink.push(text)
         if (isLast(message) && --open === 0) sink.end()
       }
-      void this.subscribe(incoming, subscription, sink, closed, send, () => caller)
+      if (check === undefined) {
+        void this.subscribe(incoming, subscription, sink, closed, send, () => caller)
+        continue
+      }
+      // the feeds of a stream share its token, which the middleware has seen
+      const { authorization: _, ...headers } = subscription.headers ?? {}
+      void check('GET', subscription.path).then(
+        copy => this.subscribe(copy, { ...subscription, headers }, sink, closed, send, inner => this.identify(inner)),
+        error => send({ event: 'problem', data: this.#deps.problemJson(error) }),
+      )
     }
     return { status: 200, headers: { ...STREAM_HEADERS, ...startLocalHeartbeat(incoming, sink) }, body: sink }
   }

@@ -17,7 +17,7 @@ import type { MessageCheck } from '../access/middleware.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
 import { numberedText, EventSink } from './event-sink.ts'
-import { Denied, notFound, problemAnswer, SESSION_HEADER } from '../problem.ts'
+import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { ReplyStream } from '../calls/streamed-reply.ts'
 import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
 import { SocketRequest } from './socket-request.ts'
@@ -54,8 +54,8 @@ export class Sockets {
   readonly #deps: FeedDeps
   readonly #routes: FeedRoutes
   readonly #frames = new TextFrames()
-  /** For each connection with cookies: the token that its latest feed had, and the caller that `identify` found. */
-  readonly #callers = new WeakMap<EventSink, readonly [authorization: string | undefined, tag: string | undefined]>()
+  /** For each connection with cookies: its latest feed, and the caller that `identify` found. */
+  readonly #callers = new WeakMap<EventSink, { readonly feed: Incoming; readonly tag: string | undefined }>()
 
   constructor(deps: FeedDeps, routes: FeedRoutes) {
     this.#deps = deps
@@ -142,7 +142,7 @@ export class Sockets {
     }
     if (check === undefined) return start(incoming, message)
     const { authorization, ...headers } = message.headers ?? {}
-    void this.#check(connection, message, authorization).then(
+    void check(args === undefined ? 'GET' : 'POST', message.path, authorization).then(
       outer => start(outer, { ...message, headers }),
       // a client that gives credit repeats the call by HTTP, and so gets the middleware's own response
       error =>
@@ -151,29 +151,31 @@ export class Sockets {
         ),
     )
   }
-  /** Passes a message's token, and the path of a call, through the server's middleware. Rejects with Denied. */
-  async #check({ check }: Connection, { path, args }: RequestMessageWire, token?: string): Promise<Incoming> {
-    if (args === undefined) return await check!(token)
-    const { admission, base } = this.#deps
-    const [below] = admission.pathOf({ target: base + path })
-    // a message must not reach the application's other routes
-    if (!this.#deps.hasDoor(below.split('/', 1)[0]!)) throw notFound()
-    return await check!(token, `${base}/${below}`)
-  }
 
   async #follow(outer: Incoming, message: RequestMessageWire, request: SocketRequest): Promise<void> {
-    const identify = (inner: Incoming): Promise<IdentifiedCaller> =>
-      this.#routes.identify(inner).finally(() => this.#checkCookies(inner, request.sink))
+    const identify = async (inner: Incoming): Promise<IdentifiedCaller> => {
+      try {
+        return await this.#routes.identify(inner)
+      } finally {
+        await this.#checkCookies(inner, request.sink)
+      }
+    }
     const stop = await this.#routes.subscribe(outer, message, request.sink, request, request.send, identify)
     if (stop !== undefined) request.onCancel(stop)
   }
   /** Ends a connection whose cookies no longer identify the same caller. The page may have renewed them meanwhile. */
-  #checkCookies(inner: Incoming, sink: EventSink): void {
+  async #checkCookies(inner: Incoming, sink: EventSink): Promise<void> {
     if (inner.header('cookie') === undefined) return
-    const [authorization, tag] = [inner.header('authorization'), inner.callerTag]
     const before = this.#callers.get(sink)
-    this.#callers.set(sink, [authorization, tag])
-    if (before !== undefined && before[0] === authorization && before[1] !== tag) askToReconnect(sink)
+    this.#callers.set(sink, { feed: inner, tag: inner.callerTag })
+    if (before === undefined || before.tag === inner.callerTag) return
+    if (before.feed.header('authorization') !== inner.header('authorization')) return
+    // middleware may give each path another caller, so only the earlier feed shows whether the cookies have expired
+    const isSame = await this.#routes.identify(before.feed).then(
+      () => before.feed.callerTag === before.tag,
+      () => before.tag === undefined,
+    )
+    if (!isSame) askToReconnect(sink)
   }
 
   async #call(outer: Incoming, message: RequestMessageWire, args: string, request: SocketRequest): Promise<void> {

@@ -78,10 +78,9 @@ export class SocketUpgrades {
   #acceptIfPassed(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const { admission, middleware, sockets } = this.#deps
     const dismissals = admission.dismissals.watch()
-    middleware.pass(server, request).then(
-      ({ incoming, cookies }) => {
+    middleware.passUpgrade(server, request, ALL_FEEDS).then(
+      ({ incoming, cookies, check }) => {
         if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
-        const check = middleware.forMessages(server, request, incoming)
         this.#cookies.set(request, cookies)
         this.#server!.handleUpgrade(request, socket, head, link =>
           sockets.serve(link, socket, incoming, { check, dismissals }),

@@ -1,0 +1,94 @@
+// The application in which a gateway is mounted, as a function that takes a made-up request: the request listeners of a
+// node:http server, or a handler of Requests.
+//
+// Invariant: no such request leaves the process.
+import { type IncomingHttpHeaders, IncomingMessage, type Server, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
+import { within } from '../../runtime/offload/time-limit.ts'
+import { requestOf } from '../incoming.ts'
+
+const RESPONSE_TIMEOUT_MS = 10_000
+/** The body of a POST: no arguments. Middleware may expect that a call has a JSON body. */
+const CALL_BODY = '[]'
+const CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(CALL_BODY.length) }
+/** The headers that describe the body of the real request, which a copy does not have. */
+const BODY_HEADER = /^(content-(type|length|encoding)|transfer-encoding|expect)$/
+
+interface ResponseHead {
+  readonly status: number
+  /** The values of `set-cookie`. */
+  readonly cookies: readonly string[]
+}
+/**
+ * Gives the application a copy of one real request, with another method, URL and further headers. Rejects if there is
+ * no response in time.
+ */
+export type SendCopy = (method: string, url: string, more: IncomingHttpHeaders) => Promise<ResponseHead>
+
+/** The copies are on the real socket, from which middleware may read an address or a certificate. */
+export function copiesToServer(server: Server, socket: Socket, given: IncomingHttpHeaders): SendCopy {
+  return (method, url, more) => {
+    const headers = headersOf(method, given, more)
+    const request = Object.assign(new IncomingMessage(socket), {
+      method,
+      url,
+      httpVersion: '1.1',
+      httpVersionMajor: 1,
+      httpVersionMinor: 1,
+      headers,
+      rawHeaders: Object.entries(headers).flatMap(([name, value]) => [name, String(value)]),
+      complete: true,
+    })
+    if (method === 'POST') request.push(CALL_BODY)
+    request.push(null)
+    return dispatch(server, request)
+  }
+}
+
+export function copiesToHandler(handler: (request: Request) => Response | Promise<Response>, real: Request): SendCopy {
+  const { origin } = new URL(real.url)
+  return async (method, url, more) => {
+    const headers = headersOf(method, Object.fromEntries(real.headers), more)
+    const request = requestOf(origin + url, { method, body: method === 'POST' ? CALL_BODY : null }, headers)
+    const response = await within(RESPONSE_TIMEOUT_MS, Promise.resolve(handler(request)))
+    if (response === undefined) throw new Error('the application has not answered')
+    response.body?.cancel().catch(() => {})
+    return { status: response.status, cookies: response.headers.getSetCookie() }
+  }
+}
+
+/** Returns the headers that a request had before any middleware. */
+export function originalHeadersOf(request: IncomingMessage): IncomingHttpHeaders {
+  const { rawHeaders } = request
+  const headers = new Headers()
+  for (let at = 0; at < rawHeaders.length; at += 2)
+    if (!rawHeaders[at]!.startsWith(':')) headers.append(rawHeaders[at]!, rawHeaders[at + 1]!)
+  const authority = request.headers[':authority']
+  return { ...(authority !== undefined && { host: String(authority) }), ...Object.fromEntries(headers) }
+}
+
+function headersOf(method: string, given: IncomingHttpHeaders, more: IncomingHttpHeaders): IncomingHttpHeaders {
+  const kept = Object.entries(given).filter(([name]) => !BODY_HEADER.test(name))
+  return { ...Object.fromEntries(kept), ...more, ...(method === 'POST' && CALL_HEADERS) }
+}
+
+/** Resolves when the server's listeners have responded, and discards the bytes. Rejects if they do not respond. */
+async function dispatch(server: Server, request: IncomingMessage): Promise<ResponseHead> {
+  const response = new ServerResponse(request)
+  const output = new PassThrough().resume().on('error', () => {})
+  const timer = setTimeout(() => output.destroy(), RESPONSE_TIMEOUT_MS).unref()
+  response.assignSocket(Object.assign(output, { setTimeout() {} }) as unknown as Socket)
+  response.setHeader('cache-control', 'no-store') // after a `setHeader`, `getHeader` also shows those of `writeHead`
+  try {
+    await new Promise((resolve, reject) => {
+      response.once('finish', resolve).once('close', reject)
+      server.emit('request', request, response)
+    })
+    return { status: response.statusCode, cookies: [response.getHeader('set-cookie') ?? []].flat().map(String) }
+  } finally {
+    clearTimeout(timer)
+    request.resume()
+    output.destroy()
+  }
+}

@@ -1,0 +1,42 @@
+// The canonical path of a call or a feed: the one of its many spellings on which an application mounts its middleware.
+// Frameworks differ in which spellings they treat as one, so the gateway cannot rely on any other.
+//
+// Invariant: two paths have the same canonical path only if they name the same door, key and handler, and the paths
+// that Troupe's client sends are canonical.
+import { decodeSegment } from './access-control.ts'
+
+/** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. */
+export const UNUSUAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))/
+/** An escaped slash in a key that is not beside `.` or `..`, which a URL would resolve. */
+const HARMLESS_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
+/** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */
+const NAME_ESCAPES = /%(?:2[46BC]|3[ABD]|40)/g
+
+/** Returns the canonical form of a path below the gateway's base. Throws Denied if an escape is invalid. */
+export function canonicalPath(path: string): string {
+  const [door, ...key] = path.split('/').map(part => encodeURIComponent(decodeSegment(part).toWellFormed()))
+  const name = key.pop()?.replaceAll(NAME_ESCAPES, decodeURIComponent)
+  if (name === undefined) return door!
+  return key.length === 0 ? `${door}/${name}` : `${door}/${key.join('%2F').replaceAll(HARMLESS_SLASH, '/')}/${name}`
+}
+
+/** Returns a spelling of a canonical path without `//`: the slashes of its key that would form one are escaped. */
+export function withoutDoubleSlashes(path: string): string {
+  const [start, end] = [path.indexOf('/') + 1, path.lastIndexOf('/')]
+  return path.slice(0, start) + path.slice(start, end).replaceAll(/(?<=^|\/)\/|\/$/g, '%2F') + path.slice(end)
+}
+
+/**
+ * Returns the path at which the application has mounted the gateway. It is longer than `base` if the framework strips
+ * a prefix. `url` is the request's as the server got it, and `path` its part below the base.
+ */
+export function mountPathOf(url: string, path: string, base: string): string {
+  const whole = pathOfUrl(url)
+  if (!whole.endsWith(`/${path}`)) return base
+  const prefix = whole.slice(0, whole.length - path.length)
+  if (prefix === `${base}/`) return base
+  return URL.parse(prefix, 'http://localhost')?.pathname.replaceAll(/\/+/g, '/').slice(0, -1) ?? base
+}
+
+export const pathOfUrl = (url: string): string => url.split('?', 1)[0]!
+export const queryOfUrl = (url: string): string => url.slice(pathOfUrl(url).length + 1)
