@@ -22,6 +22,18 @@ test.each<[string, string | undefined, Record<string, string>, number | undefine
   expect(callerAddress(incoming, proxies)).toBe(expected)
 })
 
+test('a peer counts as a proxy up to the edges of the private networks', () => {
+  const isProxy = (hostname: string): boolean => {
+    const request = new Request('http://localhost/', { headers: via('203.0.113.1') })
+    return callerAddress(new WebIncoming(request, { remoteAddr: { hostname } }), undefined) === '203.0.113.1'
+  }
+  const inside = `127.255.0.1 10.255.255.255 172.16.0.0 172.31.255.255 192.168.0.0 169.254.0.1 100.64.0.0 100.127.255.255
+    ::1 fc00::1 fdff::1 fe80::1%eth0 ::ffff:172.16.0.1 ::ffff:a00:1`.split(/\s+/)
+  const outside = `128.0.0.1 11.0.0.0 172.15.255.255 172.32.0.0 192.169.0.0 169.255.0.1 100.63.255.255 100.128.0.0
+    ::2 fbff::1 fe00::1 fec0::1 2001:db8::1 ::ffff:172.32.0.1 cluster/node`.split(/\s+/)
+  expect([...inside, ...outside].filter(isProxy)).toEqual(inside)
+})
+
 test('the addresses of one IPv6 network count as one caller', () => {
   expect(networkOf('2001:db8::1')).toBe(networkOf('2001:0db8:0:0:a:b:c:d'))
   expect(networkOf('2001:db8::1')).not.toBe(networkOf('2001:db8:0:1::1'))

@@ -1,12 +1,21 @@
 // The address of a caller, also behind proxies.
 //
 // Invariant: a header counts only if a trusted proxy has sent the request, because any caller can write one.
-import { isIP } from 'node:net'
+import { BlockList, isIP } from 'node:net'
 import type { Incoming } from '../incoming.ts'
 
 /** Loopback, private, link-local and shared (RFC 6598) addresses. */
-const PRIVATE =
-  /^(127\.|10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|169\.254\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|::1$|f[cd][\da-f]{2}:|fe80:)/
+const PRIVATE = new BlockList()
+PRIVATE.addSubnet('127.0.0.0', 8)
+PRIVATE.addSubnet('10.0.0.0', 8)
+PRIVATE.addSubnet('172.16.0.0', 12)
+PRIVATE.addSubnet('192.168.0.0', 16)
+PRIVATE.addSubnet('169.254.0.0', 16)
+PRIVATE.addSubnet('100.64.0.0', 10)
+PRIVATE.addAddress('::1', 'ipv6')
+PRIVATE.addSubnet('fc00::', 7, 'ipv6')
+PRIVATE.addSubnet('fe80::', 10, 'ipv6')
+const isPrivate = (address: string): boolean => PRIVATE.check(address, address.includes(':') ? 'ipv6' : 'ipv4')
 
 /**
  * Returns the caller's address. `proxies` is the number of proxies in front of the server. By default, every hop with a
@@ -15,12 +24,12 @@ const PRIVATE =
  */
 export function callerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
   const peer = incoming.address?.replace(IPV4_MAPPED, '')
-  if (proxies === 0 || (proxies === undefined && peer !== undefined && !PRIVATE.test(peer))) return peer
+  if (proxies === 0 || (proxies === undefined && peer !== undefined && !isPrivate(peer))) return peer
   const hops = reportedHops(incoming)
   if (hops === undefined) return peer
   if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
   // a hop that is not an address ends the search: the caller may have written the entries before it
-  const last = hops.findLastIndex(hop => hop === undefined || !PRIVATE.test(hop))
+  const last = hops.findLastIndex(hop => hop === undefined || !isPrivate(hop))
   return hops[last] ?? hops[last + 1] ?? peer
 }
 
@@ -53,7 +62,7 @@ function parseAddress(entry: string): string | undefined {
 
 /** Returns the network that the limits count as one caller. A public IPv6 caller can choose any address of its /64. */
 export function networkOf(address: string): string {
-  if (!address.includes(':') || isIP(address) !== 6 || PRIVATE.test(address)) return address
+  if (!address.includes(':') || isIP(address) !== 6 || isPrivate(address)) return address
   const [head = [], tail = []] = address.split('::').map(half => (half === '' ? [] : half.split(':')))
   const groups = [...head, ...Array.from({ length: 8 - head.length - tail.length }, () => '0'), ...tail]
   const prefix = groups.slice(0, 4).map(group => Number.parseInt(group, 16).toString(16))
