@@ -39,7 +39,7 @@ export class SocketCalls {
   /** The receiver of each open call's messages. Calls have negative numbers, and feeds positive ones. */
   readonly #open = new Map<number, (message: CallMessage) => void>()
   #lastNumber = 0
-  /** The largest message that the gateway accepts. It stays 0 with a gateway before 0.7, which so gets no calls. */
+  /** The largest message that the gateway accepts. It is 0 until the gateway's first message, and after the last call. */
   #maxBytes = 0
   /** True from an abandoned call to the next message. The call may have timed out because the socket is dead. */
   #isSuspect = false

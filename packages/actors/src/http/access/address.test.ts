@@ -27,7 +27,8 @@ test('a peer counts as a proxy up to the edges of the private networks', () => {
     const request = new Request('http://localhost/', { headers: via('203.0.113.1') })
     return callerAddress(new WebIncoming(request, { remoteAddr: { hostname } }), undefined) === '203.0.113.1'
   }
-  const inside = `127.255.0.1 10.255.255.255 172.16.0.0 172.31.255.255 192.168.0.0 169.254.0.1 100.64.0.0 100.127.255.255
+  const inside =
+    `127.255.0.1 10.255.255.255 172.16.0.0 172.31.255.255 192.168.0.0 169.254.0.1 100.64.0.0 100.127.255.255
     ::1 fc00::1 fdff::1 fe80::1%eth0 ::ffff:172.16.0.1 ::ffff:a00:1`.split(/\s+/)
   const outside = `128.0.0.1 11.0.0.0 172.15.255.255 172.32.0.0 192.169.0.0 169.255.0.1 100.63.255.255 100.128.0.0
     ::2 fbff::1 fe00::1 fec0::1 2001:db8::1 ::ffff:172.32.0.1 cluster/node`.split(/\s+/)
