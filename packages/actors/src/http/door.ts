@@ -5,12 +5,13 @@
 // - A door's type has only functions of plain data (client/door-types.ts), so a page's compiler reads no server code.
 // - An invalid door is refused when it is created, before any call.
 import type { AnyDoor, Door } from '../client/door-types.ts'
-import { warnOfOptions } from '../client/option-warnings.ts'
+import { checkOptions } from '../client/check-options.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import type { BehaviorValue } from '../core/behaviors/definition.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
+import { checkOption } from '../core/option-checks.ts'
 import type { Behavior } from '../api/behavior.ts'
 import type { Receiver } from '../api/channel.ts'
 import type { EventKind } from '../api/event.ts'
@@ -18,7 +19,6 @@ import type { IdentityKind, KeyRule, Rule } from '../api/identity.ts'
 import type { AnyRef, Ref, ReplyOf } from '../api/ref.ts'
 import { schemasOf, type InputOf, type Schema } from '../api/takes.ts'
 import type { Keyed } from '../hosting/hosted.ts'
-import { describeUnknownOption } from '../hosting/unknown-option.ts'
 
 // ── types ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -134,7 +134,6 @@ export function door<
   { readonly [N in keyof E]: E[N] extends EventKind<infer D> ? D : never },
   T extends Keyed<any> ? (K extends KeyRule ? 'one' : 'keyed') : 'one'
 > {
-  warnOfOptions('door', { unchecked: options?.unchecked }, { unchecked: 'boolean' })
   return new OpenDoor(to, options as unknown as Options) as never
 }
 
@@ -161,8 +160,6 @@ export interface ExposedHandler {
   readonly isCancellable: boolean
 }
 
-const OPTION_NAMES = ['allow', 'reads', 'calls', 'events', 'enter', 'key', 'unchecked']
-
 export class OpenDoor {
   readonly #to: ActorRef | KeyedRefs
   readonly #options: Options
@@ -178,9 +175,8 @@ export class OpenDoor {
       throw new InvalidCall(
         `door: the first argument must be a ref, or what sharded() has given, and not ${describeValue(to)}`,
       )
-    const unknownOption = describeUnknownOption(options ?? {}, OPTION_NAMES)
-    if (unknownOption !== undefined) throw invalidDoor(to, unknownOption)
-    const { allow, events = {}, key, enter } = options ?? {}
+    checkDoorOptions(nameOfDoor(to), options)
+    const { allow, events = {}, key, enter } = options
     this.#to = to
     this.#options = options
     this.allow = [allow].flat() as readonly Allowed[]
@@ -227,8 +223,25 @@ export const protocolOf = (to: ActorRef | KeyedRefs): Protocol => {
   if (to instanceof KeyedRefs) return to.protocol
   return (to as ActorRef & { readonly protocol?: Protocol }).protocol ?? to.address.protocol
 }
-const invalidDoor = (to: ActorRef | KeyedRefs, why: string): InvalidCall =>
-  new InvalidCall(`door of '${protocolOf(to).name}': ${why}`)
+const nameOfDoor = (to: ActorRef | KeyedRefs): string => `door of '${protocolOf(to).name}'`
+const invalidDoor = (to: ActorRef | KeyedRefs, why: string): InvalidCall => new InvalidCall(`${nameOfDoor(to)}: ${why}`)
+
+function checkDoorOptions(call: string, options: Options): void {
+  checkOptions(call, options, {
+    allow: 'any',
+    reads: 'array',
+    calls: 'array',
+    events: 'object',
+    enter: 'string',
+    key: 'any',
+    unchecked: 'boolean',
+  })
+  const { events = {}, key } = options
+  const isKeyRule = key === undefined || typeof key?.['~key'] === 'function'
+  checkOption(call, 'key', key, isKeyRule, 'a rule such as user.key(u => u.id)')
+  for (const [name, kind] of Object.entries(events))
+    checkOption(call, `events.${name}`, kind, typeof kind?.emit === 'function', 'the result of event()')
+}
 
 function exposedHandlersOf(
   to: ActorRef | KeyedRefs,

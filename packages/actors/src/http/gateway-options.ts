@@ -1,12 +1,11 @@
 // The options of `gateway`, and the check that they can work.
 //
-// Invariant: an option that is unknown, or can never work, is refused when the gateway is made. A wildcard in
-// `origins` and an unknown limit are only warned of, because programs of 0.2.0 may have one and work.
+// Invariant: an option that is unknown, or can never work, is refused when the gateway is made.
 import type { Identity } from '../api/identity.ts'
-import { warnOfOptions } from '../client/option-warnings.ts'
-import { InvalidCall, describeValue } from '../core/errors.ts'
-import { describeUnknownOption } from '../hosting/unknown-option.ts'
-import { DEFAULT_LIMITS, type Limits } from './access/limits.ts'
+import { checkOptions } from '../client/check-options.ts'
+import { InvalidCall } from '../core/errors.ts'
+import { checkOption } from '../core/option-checks.ts'
+import type { Limits } from './access/limits.ts'
 import { isOrigin } from './access/origins.ts'
 
 /** The facts about a caller that `identify` receives besides the request. */
@@ -60,39 +59,56 @@ export interface GatewayOptions {
 }
 
 const MIN_FEED_LIFETIME_MS = 1_000
-const OPTIONS = ['identify', 'feedLifetime', 'base', 'origins', 'limits', 'proxies', 'address']
 
 /** Throws InvalidCall if an option or the name of a door is invalid. */
-export function checkOptions(options: GatewayOptions, doorNames: readonly string[]): void {
-  const { base = '', origins = [], proxies = 0, feedLifetime = MIN_FEED_LIFETIME_MS } = options
-  const unknownOption = describeUnknownOption(options, OPTIONS)
-  if (unknownOption !== undefined) throw invalidOption(unknownOption)
-  warnOfOptions(
-    'gateway',
-    { identify: options.identify, address: options.address },
-    { identify: 'function', address: 'function' },
-  )
-  if (typeof base !== 'string' || (base !== '' && !/^\/.*[^/]$/.test(base)))
-    throw invalidOption(`base is ${describeValue(base)}; it is a path such as '/api', without a slash at its end`)
+export function checkGatewayOptions(options: GatewayOptions, doorNames: readonly string[]): void {
+  checkOptions('gateway', options, {
+    identify: 'function',
+    feedLifetime: 'ms',
+    base: 'string',
+    origins: 'array',
+    limits: 'object',
+    proxies: 'whole',
+    address: 'function',
+  })
+  const { base = '', origins = [], limits = {}, feedLifetime = MIN_FEED_LIFETIME_MS } = options
+  const isPath = base === '' || /^\/[^?#]*[^/?#]$/.test(base)
+  checkOption('gateway', 'base', base, isPath, "a path such as '/api', without a slash at its end")
+  const isLongEnough = feedLifetime >= MIN_FEED_LIFETIME_MS
+  checkOption('gateway', 'feedLifetime', feedLifetime, isLongEnough, `at least ${MIN_FEED_LIFETIME_MS} ms`)
   for (const origin of origins) {
-    if (!isOrigin(origin)) throw invalidOption(`origins: '${origin}' is not an origin; write 'https://app.example'`)
-    const advice = "list each origin in full, such as 'https://app.example'"
-    if (origin.includes('*')) warn(`'${origin}' in origins matches no page, as there are no wildcards; ${advice}`)
-  }
-  const unknownLimit = describeUnknownOption(options.limits ?? {}, Object.keys(DEFAULT_LIMITS))
-  if (unknownLimit !== undefined) warn(`limits: ${unknownLimit}`)
-  if (!Number.isInteger(proxies) || proxies < 0)
-    throw invalidOption(`proxies is ${describeValue(proxies)}; it is the number of proxies in front of the server`)
-  if (typeof feedLifetime !== 'number' || !(feedLifetime >= MIN_FEED_LIFETIME_MS))
-    throw invalidOption(
-      `feedLifetime is ${describeValue(feedLifetime)}; it is a number of ms, at least ${MIN_FEED_LIFETIME_MS}`,
+    const isValid = isOrigin(origin) && !origin.includes('*')
+    checkOption(
+      'gateway',
+      'an entry of origins',
+      origin,
+      isValid,
+      "a whole origin without wildcards, such as 'https://app.example'",
     )
+  }
+  checkLimits(limits)
   const name = doorNames.find(doorName => !/^[\w-]+$/.test(doorName))
   if (name !== undefined)
-    throw invalidOption(
-      `a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`,
+    throw new InvalidCall(
+      `gateway: a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`,
     )
 }
 
-const invalidOption = (why: string): InvalidCall => new InvalidCall(`gateway: ${why}`)
-const warn = (why: string): void => process.emitWarning(`gateway: ${why}`, 'TroupeWarning')
+function checkLimits(limits: Limits): void {
+  checkOptions('gateway: limits', limits, {
+    body: 'positive',
+    rate: 'positive',
+    keys: 'whole',
+    actors: 'whole',
+    feeds: 'any',
+    streams: 'any',
+    waiting: 'whole',
+    idempotencyKeys: 'whole',
+  })
+  for (const name of ['feeds', 'streams'] as const) {
+    const pair: unknown = limits[name]
+    const isPair = Array.isArray(pair) && pair.length === 2 && pair.every(max => typeof max === 'number' && max >= 0)
+    const wanted = 'two numbers, for one caller and for all, such as [32, 10_000]'
+    checkOption('gateway: limits', name, pair, pair === undefined || isPair, wanted)
+  }
+}

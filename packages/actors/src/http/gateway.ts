@@ -31,7 +31,7 @@ import { type OpenDoor, openDoor } from './door.ts'
 import { IdentifyRefusal, type AuthorizedRequest } from './access/access-control.ts'
 import { ALL_FEEDS, type FeedDeps, FeedRoutes } from './feeds/feed-routes.ts'
 import { GatewayFeeds } from './feeds/gateway-feeds.ts'
-import { checkOptions, type GatewayOptions } from './gateway-options.ts'
+import { checkGatewayOptions, type GatewayOptions } from './gateway-options.ts'
 import { Guests, guests } from './guests.ts'
 import { type Incoming, NodeIncoming, WebIncoming } from './incoming.ts'
 import { Limiter } from './access/limits.ts'
@@ -128,8 +128,8 @@ export class OpenGateway implements ObservedGateway {
   #warnedAt = Number.NEGATIVE_INFINITY
 
   constructor(system: System, doors: Readonly<Record<string, AnyDoor>>, options: GatewayOptions) {
+    checkGatewayOptions(options, Object.keys(doors))
     const { base = '' } = options
-    checkOptions(options, Object.keys(doors))
     this['~base'] = base
     this.system = system
     this[guests] = new Guests(Object.keys(doors))

@@ -9,6 +9,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { callerAddress } from './access/address.ts'
 import { answerFrom, type HttpAnswer, writeAnswer } from './answer.ts'
 import { InvalidCall } from '../core/errors.ts'
+import { checkOption } from '../core/option-checks.ts'
 import { gatewaysOf } from '../system/gateways.ts'
 import { GracefulShutdown } from './shutdown.ts'
 import { type Gateway, OpenGateway } from './gateway.ts'
@@ -50,6 +51,8 @@ const DEFAULT_HOST = '127.0.0.1'
  */
 export async function serve(api: Fetching, port: number = 3000, host?: string): Promise<Server> {
   const gateway = [api, api.gateway].find(candidate => candidate instanceof OpenGateway)
+  const isGateway = api.gateway === undefined || api.gateway instanceof OpenGateway
+  checkOption('serve', 'gateway', api.gateway, isGateway, 'the result of gateway()')
   const base = api === gateway ? '' : gateway?.['~base']
   if (base === '' && api !== gateway)
     throw new InvalidCall(`serve: a gateway beside other pages needs a base, such as '/api'`)

@@ -1,7 +1,6 @@
 // Calls by plain HTTP, as other programs make them.
-import { once } from 'node:events'
 import { InvalidCall, type Ref } from '@troupe/actors'
-import { anyone, door, gateway } from '@troupe/actors/http'
+import { anyone, door, gateway, serve } from '@troupe/actors/http'
 import { Packr, unpack } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import { room, said, shop } from '../fixtures/doors.ts'
@@ -154,21 +153,30 @@ test('what can never work is refused when the door is made', async () => {
   expect(wrong({ reads: ['left'], alow: anyone, allow: anyone })).toThrow(/no option 'alow'/)
   expect(wrong({ reads: ['past'], events: { past: said }, allow: anyone }, await system.spawn(room))).toThrow(/both/)
   expect(() => gateway(system, { one: one as never })).toThrow(InvalidCall)
-  expect(() => gateway(system, {}, { base: 'api' })).toThrow(/base/)
-  expect(() => gateway(system, {}, { origins: ['app.example'] })).toThrow(/not an origin/)
+  expect(wrong({ reads: 'left', allow: anyone })).toThrow(/reads is the string 'left'; it must be an array/)
+  expect(wrong({ calls: ['raw'], allow: anyone, unchecked: 'false' })).toThrow(/unchecked .* true or false/)
+  expect(wrong({ events: { said: 'said' }, allow: anyone })).toThrow(/events.said .* event\(\)/)
+  expect(wrong({ key: () => 'ann', allow: anyone })).toThrow(/key .* user.key/)
 })
 
-test('a wildcard in origins is warned of, and the origins beside it work', async () => {
-  const warned = once(process, 'warning')
-  const api = gateway(the().system, {}, { origins: ['https://*.example.com', 'https://app.example'] })
-  expect(String(await warned)).toMatch(/'https:\/\/\*\.example\.com' in origins matches no page.*list each origin/)
-  const statusFor = async (origin: string): Promise<number> =>
-    (await api.fetch(new Request('http://localhost/openapi.json', { headers: { origin } }))).status
-  expect([await statusFor('https://a.example.com'), await statusFor('https://app.example')]).toEqual([403, 200])
+test.each<[object, RegExp]>([
+  [{ identity: () => {} }, /no option 'identity' \(did you mean 'identify'/],
+  [{ identify: 'cookie' }, /identify .* a function/],
+  [{ base: 'api' }, /base .* a path/],
+  [{ feedLifetime: 5 }, /at least 1000 ms/],
+  [{ proxies: -1 }, /proxies .* a whole number/],
+  [{ origins: 'https://app.example' }, /origins .* an array/],
+  [{ origins: ['app.example'] }, /a whole origin/],
+  [{ origins: ['https://*.example.com'] }, /without wildcards/],
+  [{ limits: { rates: 5 } }, /limits: there is no option 'rates' \(did you mean 'rate'/],
+  [{ limits: { body: '1mb' } }, /body .* a number/],
+  [{ limits: { rate: Number.NaN } }, /rate is NaN/],
+  [{ limits: { feeds: 100 } }, /feeds is 100; it must be two numbers/],
+])('gateway refuses the options %j', (options, message) => {
+  expect(() => gateway(the().system, {}, options)).toThrow(message)
 })
 
-test('a misspelt limit is warned of', async () => {
-  const warned = once(process, 'warning')
-  gateway(the().system, {}, { limits: { rates: 5 } as never })
-  expect(String(await warned)).toContain("gateway: limits: there is no option 'rates'; there are body, rate,")
+test('serve refuses a gateway that is none', async () => {
+  const pending = Promise.resolve(the().api) as never
+  await expect(serve({ gateway: pending, fetch: () => new Response() }, 0)).rejects.toThrow(/gateway is a promise/)
 })

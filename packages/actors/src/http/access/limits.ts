@@ -34,7 +34,7 @@ export interface Limits {
   /** Calls with an Idempotency-Key in 5 minutes. Each takes up to 32 bytes for that time. @default 5,000,000 */
   idempotencyKeys?: number
 }
-export const DEFAULT_LIMITS: Required<Limits> = {
+const DEFAULT_LIMITS: Required<Limits> = {
   body: 2 ** 20,
   rate: 100,
   keys: 300,
