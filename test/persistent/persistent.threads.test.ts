@@ -72,8 +72,8 @@ test("a door's Idempotency-Key holds across a restart, and leaves no doubt", asy
   expect(await post('2', one!)).toBe(422)
   expect(await post('1', { ...one!, 'troupe-again': '60000' })).toBe(1)
   // The first attempt of this one has never arrived. That of the next is so old that its receipt would have expired.
-  expect(await post('100', { ...two!, 'troupe-again': '60000' })).toBe(111)
-  expect(await post('100', { ...three!, 'troupe-again': '600000' })).toBe(503)
+  expect(await post('100', { ...two!, 'troupe-again': '600000' })).toBe(111)
+  expect(await post('100', { ...three!, 'troupe-again': String(8 * 86_400_000) })).toBe(503)
 })
 
 test.skipIf(!hasNats)('durable events commit with their turn, and a persistent reader gets each once', async () => {
