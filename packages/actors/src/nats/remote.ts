@@ -28,6 +28,7 @@ import {
   unpackError,
   messageOf,
 } from '../core/errors.ts'
+import { type BehaviorValue, source } from '../core/behaviors/definition.ts'
 import { addTraits } from '../core/behaviors/traits.ts'
 import type { HostingThread } from '../hosting/thread.ts'
 import { withTimeout } from '../core/timeout.ts'
@@ -303,7 +304,7 @@ const clusters = behavior(import.meta, {
   stopping: ctx => ctx.state.way?.close(),
 })
 declareTraits(clusters, { label: 'remote cluster proxy', internal: true, userKey: () => undefined })
-addTraits({ name: clusters.name, traits: { readyMethod: READY } })
+addTraits({ ...(clusters as unknown as BehaviorValue)[source], handlers: [], traits: { readyMethod: READY } })
 
 /** Returns a ref to the actor that another cluster exposes under the name `door`. Rejects if it is not exposed now. */
 export async function lookup(by: Sends, cluster: string, b: AnyBehavior, door: string, key?: string): Promise<AnyRef> {

@@ -40,6 +40,7 @@ export interface ChannelThread extends MessagingThread {
     readonly everywhere: readonly number[]
     /** Describes the node of a thread; undefined for this node and for unknown nodes. */
     infoOf(thread: number): NodeInfo | undefined
+    /** The protocol release of a thread's node, or 0 if it is not known. */
     releaseOf(thread: number): number
     isDown(thread: number): boolean
     hasLeft(thread: number): boolean

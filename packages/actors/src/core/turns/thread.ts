@@ -35,8 +35,6 @@ export interface TurnThread extends ActorThread {
     send(thread: number, operation: 'followAsk' | 'cancelAsk' | 'backlog', args: unknown): void
   }
   readonly nodes: ActorThread['nodes'] & {
-    /** The protocol release of a thread's node, or 0 if it is not known. */
-    releaseOf(thread: number): number
     readonly everywhere: readonly number[]
   }
   readonly directory: Directory
