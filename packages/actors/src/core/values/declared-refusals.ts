@@ -5,7 +5,7 @@
 // - The Refusal's `code` is the declared name, and its `data` has the error's enumerable fields, inherited ones too.
 // - No constructor runs, as its parameters are not known.
 // - Like codecs, the declarations belong to the thread's modules and not to one system.
-import { warnOnce } from '../../client/option-warnings.ts'
+import { warnOnce } from '../../client/warn-once.ts'
 import { describeValue, InvalidCall, Refusal, TroupeError } from '../errors.ts'
 import { seemsMinified, uniteCopies } from '../class-copies.ts'
 import type { DeclaredClass } from '../platform.ts'
