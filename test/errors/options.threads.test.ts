@@ -8,6 +8,7 @@ import { balancePolicy, behavior, codec, createSystem, event, pool, resource, se
 import { client } from '@troupe/actors/client'
 import { connect, dashboard, inspect, markForRecovery } from '@troupe/actors/dashboard'
 import { declareTraits } from '@troupe/actors/hosting'
+import { anyone, door, gateway } from '@troupe/actors/http'
 import { observe, prometheus, serveMetrics } from '@troupe/actors/metrics'
 import { nats, reader } from '@troupe/actors/nats'
 import * as stored from '@troupe/actors/persistent'
@@ -137,6 +138,8 @@ const ROWS: Row[] = [
   ['async decommission', { onProgress: fn, signal }, o => system.decommission('a', o)],
   ['async rebalanceReplicas', { onProgress: fn, signal }, o => system.rebalanceReplicas(o)],
 
+  ['gateway', { identify: fn, feedLifetime: 1, base: 'a', origins: [], limits: {}, proxies: 1, address: fn }, o => gateway(system, {}, o)],
+  ['door', { unchecked: true }, o => door(ref, o), { calls: ['find'], allow: anyone }],
   ['client', { headers: fn, fetch: fn, calls: 'http', state: fn, changed: fn, problem: fn }, o => client('http://localhost', o)],
   ['remote.with', { ...wait, idempotencyKey: 'a', problem: fn, state: fn }, o => remote.with(o)],
   ['remote.on', { past: 1, missed: fn }, o => remote.with({ signal: AbortSignal.abort() }).on('a', fn, o)],
@@ -267,6 +270,7 @@ test.for<[string, () => unknown, string]>([
   ['a meter provider of prometheus', () => prometheus(system, { meterProvider: {} } as Any), "'meterProvider'"],
   ['balancing of simulated nodes', () => simulateNodes(1, fn, { balance: 'on' } as Any), "'balance'"],
   ['limits of one simulated node', () => inCluster((nodes, o) => nodes.join('b', o))({ latency: 1 }), "'latency'"],
+  ['a wildcard in origins', () => gateway(system, {}, { origins: ['https://*.example'] }), 'origins'],
   ['an empty key of a client', () => remote.with({ idempotencyKey: '' }), 'idempotencyKey'],
   ['a signal in place of options', () => channel.receive(signal as Any), 'receive: '],
   ['a promise of options', () => createSystem(Promise.resolve({}) as Any), 'a promise'],

@@ -27,6 +27,8 @@ interface Room {
 const NOTHING = /^$/
 const ANYTHING = /./
 const ACTORS = /^@troupe\/actors(\/hosting|\/internal)?$/
+/** What a pure protocol may import, for the check of its options. */
+const INTERNAL = /^@troupe\/actors\/internal$/
 
 const room = (name: string, files: RegExp, outside: RegExp, isPure = false): Room => ({ name, files, outside, isPure })
 /** Folders in packages/actors/src. */
@@ -63,9 +65,9 @@ const ROOMS: readonly Room[] = [
   ...folders('metrics nats dashboard command plugins', ANYTHING),
   ...folders('testing', ANYTHING),
 
-  room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, ACTORS, true),
-  room('decree', /^packages\/paxos\/src\/decree\//, ACTORS, true),
-  room('log', /^packages\/paxos\/src\/log\//, ACTORS, true),
+  room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, INTERNAL, true),
+  room('decree', /^packages\/paxos\/src\/decree\//, INTERNAL, true),
+  room('log', /^packages\/paxos\/src\/log\//, INTERNAL, true),
   room('disk', /^packages\/paxos\/src\/disk\//, /^(@troupe\/actors\/(hosting|internal)|node:(fs|path))$/),
   room('hosting', /^packages\/paxos\/src\/hosting\//, ACTORS),
   room('behavior', /^packages\/paxos\/src\/(backup|decisions|read-replicated|replicas|replicated)\.ts$/, ACTORS),
@@ -74,7 +76,7 @@ const ROOMS: readonly Room[] = [
   room('nodes', /^packages\/ring\/src\/hashing\/(node|ring-error)\.ts$/, NOTHING, true),
   room('hash', /^packages\/ring\/src\/hashing\/hash\//, /^node:crypto$/),
   room('strategies', /^packages\/ring\/src\/hashing\/strategies\//, NOTHING, true),
-  room('ring', /^packages\/ring\/src\/hashing\/(ring|options|plan|preference|description)\.ts$/, ACTORS, true),
+  room('ring', /^packages\/ring\/src\/hashing\/(ring|options|plan|preference|description)\.ts$/, INTERNAL, true),
   room('mergeable', /^packages\/ring\/src\/mergeable\/(?!text|codec|index)/, NOTHING, true),
   room('text', /^packages\/ring\/src\/mergeable\/text\.ts$/, /^(node:(module|url)|yjs)$/),
   room('protocol', /^packages\/ring\/src\/available\/protocol\//, NOTHING, true),
