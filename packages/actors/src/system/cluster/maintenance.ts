@@ -6,7 +6,8 @@
 // - No replica moves before all hosts have agreed to a decommission.
 // - A process that lacks a host of another node refuses, as it cannot see that host's data.
 // - A mistyped name never gets the answer that a real node would get.
-import { allDefined, checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOptions } from '../../client/check-options.ts'
+import { allDefined } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { checkOption, checkTimeout } from '../../core/option-checks.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
@@ -44,7 +45,7 @@ export class Maintenance implements NodeMaintenance {
     return this.#shutdown.untilClose('canStop', async () => {
       const core = this.#core
       if (node !== undefined) checkNodeName('canStop', node)
-      checkOptionKeys('canStop', options, ['wait'])
+      checkOptions('canStop', options, ['wait'])
       checkTimeout('canStop', 'wait', options.wait)
       if (node === undefined && core.platform.node === undefined) return { ok: true, reasons: [] }
       const until = core.platform.now() + (options.wait ?? 0)
@@ -185,7 +186,7 @@ function checkNodeName(call: string, node: string): void {
 }
 
 function checkMoveOptions(call: string, options: ReplicaMoveOptions): void {
-  checkOptionKeys(call, options, ['onProgress', 'signal'])
+  checkOptions(call, options, ['onProgress', 'signal'])
   const { onProgress = () => {}, signal } = options
   checkOption(call, 'onProgress', onProgress, typeof onProgress === 'function', 'a function')
   checkOption(call, 'signal', signal, signal === undefined || signal instanceof AbortSignal, 'an AbortSignal')
