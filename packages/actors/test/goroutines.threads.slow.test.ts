@@ -174,7 +174,11 @@ onBoth((the, threads) => {
       ['a behavior', () => the().system.go(counter as never), 'spawn(counter'],
       ['a promise', () => the().system.go(Promise.resolve() as never), 'a promise is not a goroutine'],
       ['nothing', () => the().system.go(undefined as never), 'undefined is not a goroutine'],
-      ['an option that there is none of', () => the().system.go(fixture.adder(1, 2), { at: 1 } as never), "no 'at'"],
+      [
+        'an option that there is none of',
+        () => the().system.go(fixture.adder(1, 2), { at: 1 } as never),
+        "no option 'at'",
+      ],
       ['a thread that there is none of', () => the().system.go(fixture.adder(1, 2), { on: thread(9) }), 'no thread 9'],
       ['options that are none', () => the().system.go(fixture.adder(1, 2), 5 as never), 'pass an object with'],
       ['an empty name', () => the().system.go(fixture.adder(1, 2), { name: '' }), 'a name is a string'],
