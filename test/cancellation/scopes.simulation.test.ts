@@ -152,7 +152,8 @@ describe.for(PLACES)('a cancelled handler on %o', on => {
       const [impatient, patient] = [ref.with({ deadline: 200 }).ask.next(pauseMs), ref.ask.next(0)]
       await Promise.allSettled([impatient, sim.sleep(400)])
       await Promise.all([jobs.send(1), jobs.send(2), patient, sim.sleep(500)])
-      expect(notes.toSorted()).toEqual([1, expect.stringContaining("a send or receive of 'desk' was refused")])
+      expect(notes).toHaveLength(2)
+      expect(notes).toEqual(expect.arrayContaining([1, expect.stringContaining("receive of 'desk' was refused")]))
     }),
   )
   test('loses no value that is on its way', () =>

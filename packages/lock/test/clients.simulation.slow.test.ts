@@ -32,11 +32,11 @@ async function fanOut(
 const crawl = goroutine(import.meta, 'crawl', (ctx, locks: Locks, permits: number, gapMs: number) =>
   fanOut(locks, ms => ctx.sleep(ms), permits, gapMs),
 )
-const enter = goroutine(import.meta, 'enter', async (_ctx, locks: Locks) => {
+const enter = goroutine(import.meta, 'enter', async (ctx, locks: Locks) => {
   const outcome = await mutex(locks, 'm')
     .using(() => 'entered')
     .catch(codeOf)
-  return [outcome, await mutex(locks, 'cleanup').using(() => 'cleaned')]
+  return [outcome, await ctx.shield(() => mutex(locks, 'cleanup').using(() => 'cleaned'))]
 })
 const flood = goroutine(import.meta, 'flood', async (_ctx, locks: Locks) => {
   const enterOnce = (): Promise<string> => semaphore(locks, 's', 1).using(() => 'entered')

@@ -1,6 +1,6 @@
 // What has been found wrong when something ends that uses channels, a goroutine or the whole system, and what was wrong
 // on real threads alone: each as the shortest scenario that shows it.
-import { type Channel, createSystem, goroutine, type Receiver, select, thread } from '@troupe/actors'
+import { after, type Channel, createSystem, goroutine, type Receiver, select, thread } from '@troupe/actors'
 import { simulate } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 import { tally } from '../fixtures/found.ts'
@@ -16,12 +16,13 @@ const codeOf = (run: () => unknown): Promise<string> =>
   )
 
 type Way = 'receive' | 'select'
-/** A goroutine that goes on to receive whatever happens, for a while. */
-const stubborn = (told: (what: string) => void) =>
+/** A goroutine that goes on to receive whatever happens, for a while. It may first outlast the 5 s of its stop. */
+const stubborn = (told: (what: string) => void, outlastsStop = true) =>
   goroutine(import.meta, 'found.stubborn', async (_ctx, from: Receiver<number>, way: Way) => {
     for (let i = 0; i < 50; i++) {
       const code = await codeOf(() => (way === 'receive' ? from.receive() : select({ it: from.receiving() })))
       told(code)
+      if (i === 1 && outlastsStop) await select({ cut: after(5_001) })
     }
   })
 
@@ -82,7 +83,7 @@ describe('a system that is closed', () => {
   test.each([0, 1])('ends with goroutines that select again, at a channel elsewhere: on thread %i', on =>
     onCores(async cores => {
       const jobs = cores.give(cores.channel<number>(1 - on), 0)
-      cores.sim.go(stubborn(() => {})(jobs, 'select'), { on: thread(on) })
+      cores.sim.go(stubborn(() => {}, false)(jobs, 'select'), { on: thread(on) })
       await cores.sim.sleep(50)
       await expect(cores.sim.close()).resolves.toBeUndefined()
     }),
