@@ -71,7 +71,8 @@ function checkedOptions(options: object): Options {
 /** Returns undefined unless the arguments of `go` ask for a supervised goroutine. Throws as `go` does. */
 export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unknown): SupervisedTask | undefined {
   if (!(call instanceof GoroutineCall) || typeof options !== 'object' || options === null) return undefined
-  if (!OPTION_KEYS.some(option => option in options)) return void checkOptions('go', options, ALL_OPTION_KEYS)
+  checkOptions('go', options, ALL_OPTION_KEYS)
+  if (!OPTION_KEYS.some(option => option in options)) return undefined
   const { localName, kind, restart = kind === 'service', queue } = checkedOptions(options)
   if (cell === undefined) throw new InvalidCall(NEEDS_ACTOR)
   const core = threadOf(cell)
