@@ -15,6 +15,7 @@ import { resourcesOf } from '../resources.ts'
 import { askGoroutineToEnd, cutGoroutine } from './cuts.ts'
 import { emptyThread, type Round } from './emptying.ts'
 import { HookMessages } from './hook-messages.ts'
+import { noteCutHolder } from '../channels/moves/holders.ts'
 import { revoke } from '../turns/turns.ts'
 import { beginStopping, requestStop, stopped } from './lifecycle.ts'
 import { RecalledServices } from './recalled-services.ts'
@@ -224,6 +225,8 @@ export class CloseStages {
       for (const cell of cells) {
         if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
         if (this.endsJobs && cell.extra!.run!.supervised !== undefined) cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
+        // This stage comes before the phase of a close, in which a stop fails the channels that it leaves open.
+        if (!this.#core.phase.isRetired) noteCutHolder(cell, 'cut')
         cell.extra!.run!.interrupt(this.#shielded.has(cell) ? until - platform.now() : undefined)
         requestStop(cell, false)
       }
