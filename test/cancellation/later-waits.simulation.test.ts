@@ -110,7 +110,11 @@ describe.for(Object.keys(RUNNERS) as Runner[])('%s that is interrupted', runner 
   const shielded = waits.filter(name => runner !== 'a member of goAll' || name !== 'task.done')
   const warning = warningOf(runner === HANDLER ? 'owner' : 'scripted')
 
-  describe.for(Object.entries(MOMENTS))('%s', ([, begin]) => {
+  describe.for(Object.entries(MOMENTS))('%s', ([moment, begin]) => {
+    const isOfHandlersListener = runner === HANDLER && moment === 'in an abort listener'
+    const warnings = isOfHandlersListener
+      ? [warning, expect.stringContaining('an ask in an abort listener')]
+      : [warning]
     test.for([false, true])('completes its later waits only in a shield (shield: %s)', isShielded =>
       staged(async sim => {
         const [input, output] = [await channelOf(sim, 8), await channelOf(sim, 0)]
@@ -125,7 +129,7 @@ describe.for(Object.keys(RUNNERS) as Runner[])('%s that is interrupted', runner 
         }
         await interrupt(sim, runner, body, props)
         expect(notes).toEqual(isShielded ? [shielded, shielded] : [[unaffected], [unaffected]])
-        expect(reports).toEqual(isShielded ? [] : [warning])
+        expect(reports).toEqual(isShielded ? [] : warnings)
         const left = [await valuesLeftIn(input), await valuesLeftIn(output)]
         expect(left.map(({ length }) => length)).toEqual(isShielded ? [0, 4] : [8, 0])
       }),

@@ -12,6 +12,8 @@ interface RunningCode {
   readonly turn?: Chain
   /** The ask that a cancellable turn handles. */
   readonly cancellation?: Asker | undefined
+  /** True in a listener of a cancelled turn's signal. */
+  readonly isAbortListener?: true
   /** The turn of a persistent actor. Null for code that is certain to work for none, such as a system's listener. */
   readonly transaction?: RevocableTurn | null
   /** Set in the function of a transaction over several actors, which runs in no turn. */

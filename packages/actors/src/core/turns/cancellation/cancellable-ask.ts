@@ -162,6 +162,6 @@ export class CancellableAsk extends TimerNode implements Asker {
       this.scope.cancel(ofWaits)
     }
     // A listener of the signal is the turn's code, so its waits are refused too. It would run as the code that cancels.
-    runAs(this.cell.core.platform, { cancellation: this }, () => this.#context?.abort(reason))
+    runAs(this.cell.core.platform, { cancellation: this, isAbortListener: true }, () => this.#context?.abort(reason))
   }
 }
