@@ -8,19 +8,26 @@ const MAX_THREADS = 1_024
 
 /** The pool of threads that run offloaded functions. */
 export interface OffloadOptions {
-  /** How many calls run at a time, each on its own thread. @default one for each core, and at least `minThreads` */
+  /**
+   * How many calls run at a time, each on its own thread.
+   * @default one for each core, as far as their heaps fit a container, and at least `minThreads`
+   */
   maxThreads?: number
   /** How many threads start with the system, and stay while they are idle. The others end after 10 s. @default 0 */
   minThreads?: number
   /**
    * Memory limits for each thread, as `new Worker` of Node.js takes them. Buffers do not count.
-   * @default those of Node.js
+   * @default those of Node.js; in a container, the heaps share 60 % of its memory
    */
   resourceLimits?: ResourceLimits
 }
 
+export interface PoolSettings extends OffloadSettings {
+  readonly resourceLimits: ResourceLimits | undefined
+}
+
 /** Throws InvalidCall for invalid options. */
-export function checkOffloadOptions(call: string, options: OffloadOptions = {}): OffloadSettings {
+export function checkOffloadOptions(call: string, options: OffloadOptions = {}): PoolSettings {
   checkOptions(`${call}: offload`, options, ['maxThreads', 'minThreads', 'resourceLimits'])
   const { minThreads = 0, maxThreads, resourceLimits } = options
   const checkCount = (name: string, count: number, min: number, max: number): void => {

@@ -1,10 +1,14 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { checkSystemOptions } from './options.ts'
-import { limitsThatFit } from './thread-sizing.ts'
+import { limitsThatFit, poolThatFits } from './thread-sizing.ts'
 
 const GIB = 2 ** 30
-const machine = vi.hoisted(() => ({ bytes: 2 ** 40 }))
-vi.mock('node:os', async original => ({ ...(await original<object>()), totalmem: () => machine.bytes }))
+const machine = vi.hoisted(() => ({ bytes: 2 ** 40, cores: 8 }))
+vi.mock('node:os', async original => ({
+  ...(await original<object>()),
+  totalmem: () => machine.bytes,
+  availableParallelism: () => machine.cores,
+}))
 afterEach(() => void vi.restoreAllMocks())
 
 test.each([
@@ -37,4 +41,28 @@ test('a small heap gets a small young generation', () => {
   const youngMb = (maxOldGenerationSizeMb: number) =>
     limitsThatFit({ maxOldGenerationSizeMb }, 1, 4_096, caller).maxYoungGenerationSizeMb
   expect([64, 256, 512].map(youngMb)).toEqual([12, 48, undefined])
+})
+
+test.for([
+  { gib: 0.25, offload: {}, maxThreads: 1, heapMb: 153 },
+  { gib: 0.5, offload: {}, maxThreads: 2, heapMb: 153 },
+  { gib: 4, offload: {}, maxThreads: 8, heapMb: 307 },
+  { gib: 4, offload: { maxThreads: 2, resourceLimits: { stackSizeMb: 8 } }, maxThreads: 2, heapMb: 1_228 },
+  { gib: 0.5, offload: { minThreads: 3 }, maxThreads: 3, heapMb: 128 },
+])('the pool of run fits into a container of $gib GiB with $offload', ({ gib, offload, maxThreads, heapMb }) => {
+  vi.spyOn(process, 'constrainedMemory').mockReturnValue(gib * GIB)
+  machine.bytes = 64 * GIB
+  expect(checkSystemOptions({ offload }).offload).toMatchObject({
+    maxThreads,
+    resourceLimits: { ...offload.resourceLimits, maxOldGenerationSizeMb: heapMb },
+  })
+})
+
+test('the pool of run keeps its threads and heaps outside a container, and with an explicit limit', () => {
+  machine.bytes = GIB
+  const unset = { minThreads: 0, maxThreads: undefined, resourceLimits: undefined }
+  const limited = { ...unset, resourceLimits: { maxOldGenerationSizeMb: 400 } }
+  expect(poolThatFits(unset, 1_024, caller)).toEqual(unset)
+  expect(poolThatFits(unset, 512, { ...caller, isSetByFlag: true })).toEqual(unset)
+  expect(poolThatFits(limited, 512, caller)).toEqual(limited)
 })
