@@ -2,7 +2,7 @@
 // later stages read until that close. Such a pipeline ends by itself, so Troupe has nothing to drain.
 import { type Channel, type GoContext, goroutine, node, type Receiver, type Sender, thread } from '@troupe/actors'
 import { describe, expect, test, vi } from 'vitest'
-import { drain } from '../../packages/actors/src/core/goroutines/draining.ts'
+import { drain } from '../../packages/actors/test/fixtures/draining.ts'
 import { codeOf, owner } from './owner.ts'
 import { note, notes, reports, staged } from './stage.ts'
 

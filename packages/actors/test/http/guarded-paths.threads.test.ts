@@ -7,13 +7,13 @@ import { createAdaptorServer, getRequestListener } from '@hono/node-server'
 import { behavior, createSystem, event, takes } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway, type GatewayOptions } from '@troupe/actors/http'
-import { sharded } from '@troupe/ring'
 import express from 'express'
 import Fastify from 'fastify'
 import { Hono } from 'hono'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { z } from 'zod'
+import { routed } from '../fixtures/routers.ts'
 import { user } from '../fixtures/talk.ts'
 
 const changed = event<string>('changed')
@@ -34,7 +34,7 @@ async function createApi(options: GatewayOptions) {
   onTestFinished(() => system.close())
   const logged: string[] = []
   system.on('log', ({ text }) => logged.push(text))
-  const notes = await system.spawn(sharded(note))
+  const notes = await system.spawn(routed(note, 'notes', [0]))
   const open = () =>
     door(notes, { reads: ['read', 'secret', 'who'], calls: ['put'], events: { changed }, allow: anyone })
   return { logged, api: gateway(system, { notes: open(), admin: open() }, { limits: { rate: 100_000 }, ...options }) }
