@@ -1,5 +1,6 @@
 // After a stop or a cancellation, every wait outside `ctx.shield` rejects, and a refused send or receive is logged.
-import { behavior, type Channel, type GoContext, node, offload, type Ref, select, type Sender } from '@troupe/actors'
+import { behavior, node, offload, select, TurnExpired } from '@troupe/actors'
+import type { Channel, Context, GoContext, Ref, Sender } from '@troupe/actors'
 import type { Simulation } from '@troupe/actors/testing'
 import { type LockServer, lockServer, mutex } from '@troupe/lock'
 import { describe, expect, test } from 'vitest'
@@ -168,6 +169,29 @@ describe.for(Object.keys(RUNNERS) as Runner[])('%s that is interrupted', runner 
     }),
   )
 })
+
+async function holdSlot(ctx: Context, slots: Channel<null>): Promise<void> {
+  await slots.send(null)
+  try {
+    await ctx.channel().receive()
+  } finally {
+    await ctx.shield(() => slots.receive())
+  }
+}
+const holder = behavior(import.meta, {
+  name: 'holder',
+  state: () => ({}),
+  handlers: { plain: holdSlot, cancellable: holdSlot },
+  options: { plain: { deadline: STOP_MS }, cancellable: { deadline: STOP_MS, cancellable: true } },
+})
+test.for(['plain', 'cancellable'] as const)('a %s handler frees its slot in a shield after its time limit', method =>
+  staged(async sim => {
+    const slots = sim.channel<null>({ capacity: 1 })
+    await expect((await sim.spawn(holder)).ask[method](slots)).rejects.toThrow(TurnExpired)
+    await sim.sleep(1_000)
+    expect(slots.trySend(null)).toBe(true)
+  }),
+)
 
 test('a job that logs ctx.signal.aborted during a move runs once', () =>
   staged(async sim => {
