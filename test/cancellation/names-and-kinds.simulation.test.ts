@@ -19,6 +19,7 @@ const CALLS: Record<string, (ctx: Starter) => unknown> = {
     ),
   'no name, with options': ctx => ctx.go(work, { on: node('a') }),
   'no kind': ctx => ctx.go(work, { localName: 'work' } as never),
+  'no name, but its option': ctx => ctx.go(work, { localName: undefined } as never),
   job: ctx => ctx.go(work, { localName: 'work', kind: 'job' }),
   produce: ctx => ctx.produce(() => work),
   goAll: ctx => ctx.goAll([work]),
@@ -27,7 +28,12 @@ const [NEEDS_NAME, NEEDS_KIND] = [
   expect.stringMatching(/^InvalidCall: .*write ctx.go\(work\(\), \{ localName: 'work', kind: 'service' \}\)/),
   expect.stringMatching(/^InvalidCall: .*kind.*'service' for endless work.*'job' for work that completes once/),
 ]
-const IN_STARTED = { 'no name': NEEDS_NAME, 'no name, with arguments': NEEDS_NAME, 'no name, with options': NEEDS_NAME }
+const IN_STARTED = {
+  'no name': NEEDS_NAME,
+  'no name, but its option': NEEDS_NAME,
+  'no name, with arguments': NEEDS_NAME,
+  'no name, with options': NEEDS_NAME,
+}
 const ELSEWHERE = { 'no kind': NEEDS_KIND }
 const OF_HOOK = { ...IN_STARTED, ...ELSEWHERE }
 
@@ -95,4 +101,19 @@ test("a goroutine of started, and a handler that is named 'started', may call ct
     await (await sim.spawn(namesake)).ask.started()
     await sim.sleep(100)
     expect([notes, reports]).toEqual([[ELSEWHERE, ELSEWHERE], []])
+  }))
+
+const endless = call(ctx => ctx.sleep(1e9))
+const deferring = behavior(import.meta, {
+  name: 'deferring',
+  state: () => ({}),
+  started: (ctx: Context) => void pause(10).then(() => ctx.go(endless)),
+  handlers: {},
+})
+test('the log warns if a move doubles a goroutine that a callback of started begins', () =>
+  staged(async sim => {
+    const ref = await sim.spawn(deferring)
+    await sim.sleep(100).then(() => ref.move(node('b')))
+    await sim.sleep(11_000)
+    expect(reports).toEqual([expect.stringContaining("the goroutine 'scripted' of 'deferring' runs twice")])
   }))

@@ -93,6 +93,8 @@ export function invalidOption(call: string, name: string, value: unknown, wanted
 }
 
 function unknownOption(call: string, name: string, known: readonly string[]): InvalidCall {
+  if (name === 'aborted' && known.includes('signal'))
+    return new InvalidCall(`${call}: pass the signal as an option: { signal }`)
   const meant = nearest(name, known)
   const hint = meant === undefined ? '' : ` (did you mean '${meant}'?)`
   return new InvalidCall(`${call}: there is no option '${name}'${hint}; there are ${known.join(', ') || 'none'}`)

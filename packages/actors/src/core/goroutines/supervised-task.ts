@@ -72,7 +72,7 @@ function checkedOptions(options: object): Options {
 export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unknown): SupervisedTask | undefined {
   if (!(call instanceof GoroutineCall) || typeof options !== 'object' || options === null) return undefined
   checkOptions('go', options, ALL_OPTION_KEYS)
-  if (!OPTION_KEYS.some(option => option in options)) return undefined
+  if (!OPTION_KEYS.some(option => (options as Options)[option] !== undefined)) return undefined
   const { localName, kind, restart = kind === 'service', queue } = checkedOptions(options)
   if (cell === undefined) throw new InvalidCall(NEEDS_ACTOR)
   const core = threadOf(cell)
