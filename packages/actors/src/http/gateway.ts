@@ -22,6 +22,7 @@ import { answerCheck } from '../system/health/health-checks.ts'
 import type { System } from '../system/system.ts'
 import { Admission } from './access/admission.ts'
 import { watchServers } from './access/carriers.ts'
+import { Copies } from './access/copies.ts'
 import type { CallerTest } from './access/dismissals.ts'
 import { answerFrom, discardBody, type HttpAnswer, responseOf, writeAnswer } from './answer.ts'
 import { Calls } from './calls/calls.ts'
@@ -59,6 +60,12 @@ export interface Gateway<Doors> {
    * `node` or `fetch`, so a login middleware guards it too.
    */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
+  /**
+   * Returns true for a copy that the gateway sends through your middleware, so that a rate limiter, a logger or a
+   * signature check that sees every request can skip it. Callers cannot forge that. It is false for the upgrade of a
+   * WebSocket, which middleware sees in no other way. Middleware that guards a path must not skip copies.
+   */
+  readonly isCheck: (request: IncomingMessage | Request) => boolean
   /**
    * Returns the OpenAPI document, as `/openapi.json` does. Keep a snapshot in a test, to see changes that affect
    * callers.
@@ -116,6 +123,7 @@ export class OpenGateway implements ObservedGateway {
   readonly #sockets: Sockets
   readonly #calls: Calls
   readonly #replies: OpenReplies
+  readonly #copies: Copies
   readonly #middleware: MiddlewareChecks
   readonly #mounts = new MountedServers(() => this.#endStreams())
   /** The number of requests that have no response yet. */
@@ -137,14 +145,21 @@ export class OpenGateway implements ObservedGateway {
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(name, door)]))
     this.#limiter = new Limiter(options.limits ?? {})
     this.#admission = new Admission(this.#doors, options, this.#limiter, error => this.#warn(error))
+    this.#copies = new Copies(base)
     this.#middleware = new MiddlewareChecks({
       base,
+      copies: this.#copies,
+      rate: this.#limiter.limits.rate,
+      exposes: (door, name) => {
+        const found = this.#doors.get(door)
+        return found !== undefined && (found.handlers.has(name) || found.events.has(name))
+      },
       pathOf: target => this.#admission.pathOf({ target }),
       serves: path => this.#serves(path),
       isOwnServer: server => this.servers.has(server),
       warn: text => this.#log('warn', text, undefined),
     })
-    watchServers(ALL_FEEDS)
+    watchServers(ALL_FEEDS, base, this.names)
     const rechecked = new RecheckedCalls({
       admission: this.#admission,
       middleware: this.#middleware,
@@ -194,6 +209,7 @@ export class OpenGateway implements ObservedGateway {
       () => response.destroy(),
     )
   }
+  readonly isCheck = (request: IncomingMessage | Request): boolean => this.#copies.isCheck(request)
   /** The names of the gateway's doors (the actor endpoints that it exposes). */
   get names(): readonly string[] {
     return [...this.#doors.keys()]
@@ -253,7 +269,7 @@ export class OpenGateway implements ObservedGateway {
     return answer
   }
   async #respond(incoming: Incoming, isServerClosing: boolean, onRefusal = refusalAnswer): Promise<HttpAnswer> {
-    const ofCheck = this.#middleware.answer(incoming)
+    const ofCheck = this.#copies.answer(incoming)
     if (ofCheck !== undefined) return ofCheck
     const startedAt = this.#observers.size === 0 ? 0 : performance.now()
     let cors: Record<string, string> | undefined

@@ -3,6 +3,8 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request as httpRequest, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { createAdaptorServer, getRequestListener } from '@hono/node-server'
 import { behavior, createSystem, event, takes } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
@@ -314,5 +316,142 @@ describe('a server that is not node:http', () => {
       308,
       'http://localhost/api/admin/a/b/c/read?args=[]',
     ])
+  })
+})
+
+describe('the copy of a request', () => {
+  const feedsOf = (paths: string[]): string => JSON.stringify(paths.map((path, of) => ({ of, path })))
+  const post = (port: number, path: string, body: string, headers: Headers = {}): Promise<Response> =>
+    fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body, headers: { ...JSON_TYPE, ...headers } })
+  const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n))
+  /** Sends the messages at once, and resolves when each has an answer. */
+  async function exchange(socket: WebSocket, messages: object[]): Promise<void> {
+    let left = messages.length
+    const { promise, resolve } = Promise.withResolvers<void>()
+    socket.removeAllListeners('message').on('message', (data: Buffer) => {
+      left -= String(data).split('"of"').length - 1
+      if (left === 0) resolve()
+    })
+    for (const [of, message] of messages.entries()) socket.send(JSON.stringify({ of, ...message }))
+    await promise
+  }
+  async function dial(port: number): Promise<WebSocket> {
+    const socket = new WebSocket(`ws://127.0.0.1:${port}/api/all.feeds`, 'troupe')
+    onTestFinished(() => socket.terminate())
+    await once(socket, 'message')
+    return socket
+  }
+
+  test('does not run if middleware drops its header, in node:http or in a new Request', async () => {
+    let runs = 0
+    const { api } = await createApi({ base: '/api', identify: () => void runs++ })
+    const server = createServer((request, response) => {
+      delete request.headers['troupe-check']
+      api.node(request, response)
+    })
+    expect((await post(await listen(server, api), '/api/notes/a@b/read', '[]')).status).toBe(200)
+    const handler = ({ url, method }: Request): Promise<Response> =>
+      api.fetch(new Request(url, { method }), { fetch: handler })
+    expect((await handler(new Request('http://localhost/api/notes/a@b/read'))).status).toBe(200)
+    expect(runs).toBe(2)
+  })
+
+  test('is not confused with a call that middleware makes to another door', async () => {
+    const { api } = await createApi({ base: '/api' })
+    const answers: unknown[] = []
+    const handler = async (request: Request): Promise<Response> => {
+      answers.push(await (await api.fetch(new Request('http://localhost/api/admin/x/read'))).json())
+      return await api.fetch(request, { fetch: handler })
+    }
+    expect((await handler(new Request('http://localhost/api/notes/a@b/read'))).status).toBe(200)
+    expect(answers).toEqual(['key x', 'key x'])
+  })
+
+  test('is not kept for a feed that admission refuses, and only a few are kept for calls with long keys', async () => {
+    setFlagsFromString('--expose-gc')
+    const { api } = await createApi({ base: '/api', identify: () => new Response(null, { status: 401 }) })
+    const copies: WeakRef<IncomingMessage>[] = []
+    const server = createServer((request, response) => (copies.push(new WeakRef(request)), api.node(request, response)))
+    const socket = await dial(await listen(server, api))
+    const kept = (): number => (runInNewContext('gc()'), copies.filter(copy => copy.deref()).length)
+    const feeds = times(60, n => ({ path: `/notes/${'k'.repeat(15_000)}${n}/read` }))
+    await exchange(socket, feeds)
+    await expect.poll(kept).toBeLessThan(4)
+    const calls = feeds.map(feed => ({ ...feed, args: [] }))
+    await exchange(socket, calls)
+    await expect.poll(kept).toBeLessThan(22)
+  })
+
+  test("is made once for a door's unknown handlers, and no more often than the limits allow", async () => {
+    const { api } = await createApi({ base: '/api', limits: { rate: 20, feeds: [8, 100] } })
+    let count = 0
+    const server = guardedBy(api.node).prependListener('request', () => count++)
+    const port = await listen(server, api)
+    const statuses = async (path: (n: number) => string): Promise<string[]> => {
+      count = 0
+      const text = await (await post(port, '/api/all.feeds', feedsOf(times(100, path)))).text()
+      return [...new Set(text.match(/(?<="status":)\d+/g))].sort()
+    }
+    expect([await statuses(n => `/notes/${n}/nope`), count]).toEqual([['404', '429'], 2])
+    expect([await statuses(n => `/admin/${n}/nope`), count]).toEqual([['401', '429'], 2])
+    expect([await statuses(n => `/admin/${n}/read`), count]).toEqual([['401', '429'], 9])
+    const feeds = times(500, n => ({ path: `/admin/${n}/read` }))
+    await exchange(await dial(port), feeds)
+    expect(count).toBeLessThan(150)
+  })
+
+  test("passes the Retry-After of the middleware's 429 on to the feed", async () => {
+    const { api } = await createApi({ base: '/api' })
+    const app = express().use('/api/notes', (_request, response) => response.set('retry-after', '42').sendStatus(429))
+    const port = await listen(createServer(app.use('/api', api.node)), api)
+    expect(await inStream(port, '/api/notes/x/read', {})).toContain('"retryAfter":42')
+  })
+
+  test("is not needed for a key in a framework's test request, but a door's other spelling is redirected", async () => {
+    const { api } = await createApi({ base: '/api' })
+    const app = hono().all('/api/*', c => api.fetch(c.req.raw, c.env))
+    const fastify = Fastify().all('/api/*', (request, reply) => api.node(request.raw, reply.hijack().raw))
+    for (const [url, status] of Object.entries({ '/api/notes/order:17/read': 200, '/api/%6Eotes/x/read': 308 }))
+      expect([(await app.request(url)).status, (await fastify.inject({ url })).statusCode]).toEqual([status, status])
+  })
+
+  test("is not made for a Request that one of the application's routes forwards", async () => {
+    const { api } = await createApi({ base: '/api' })
+    const url = 'http://localhost/api/notes/ann%40x/read'
+    const port = await listen(
+      serveHono(
+        new Hono().get('*', c => (c.req.path.startsWith('/api') ? c.notFound() : api.fetch(new Request(url), c.env))),
+      ),
+      api,
+    )
+    for (const target of ['/me', '/notes/ann@x']) expect(reached(await send(port, target, {}))).toBe('ann@x')
+  })
+
+  test('that waits behind its own request gives way to a redirect, and the log names isCheck', async () => {
+    const { api, logged } = await createApi({ base: '/api' })
+    let unlocked: Promise<unknown> = Promise.resolve()
+    const server = createServer((request, response) => {
+      void unlocked.then(() => api.node(request, response))
+      unlocked = once(response, 'close')
+    })
+    const response = await post(await listen(server, api), '/api/notes/order:17/read', '[]')
+    expect(await response.json()).toBe('key order:17')
+    await expect.poll(() => logged).toEqual([expect.stringContaining('api.isCheck')])
+  })
+
+  test.each(['node:http', 'Hono'])('is recognized by isCheck in %s, unlike a forgery or an upgrade', async name => {
+    const { api } = await createApi({ base: '/api' })
+    const seen: string[] = []
+    const see = (request: IncomingMessage | Request): unknown =>
+      api.isCheck(request) || seen.push(`${request.method} ${request.url!.replace(/.*\/api/, '')}`)
+    const server =
+      name === 'Hono'
+        ? serveHono(new Hono().all('*', c => (see(c.req.raw), api.fetch(c.req.raw, c.env))))
+        : createServer((request, response) => (see(request), api.node(request, response)))
+    const port = await listen(server, api)
+    expect(reached(await overSocket(port, { path: '/notes/x/read' }, {}))).toBe('x')
+    expect(reached(await send(port, '/api/notes/a@b/read', {}))).toBe('a@b')
+    expect(await send(port, '/api/notes/x/read', { 'troupe-check': 'forged' })).toBeUndefined()
+    expect(seen).toEqual(['GET /all.feeds', 'GET /notes/a@b/read', 'GET /notes/x/read'])
   })
 })

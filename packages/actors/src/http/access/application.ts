@@ -7,6 +7,7 @@ import type { Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { within } from '../../runtime/offload/time-limit.ts'
 import { requestOf } from '../incoming.ts'
+import { markAsCopy } from './copies.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
 /** The body of a POST: no arguments. Middleware may expect that a call has a JSON body. */
@@ -19,6 +20,8 @@ interface ResponseHead {
   readonly status: number
   /** The values of `set-cookie`. */
   readonly cookies: readonly string[]
+  /** The value of `retry-after`. */
+  readonly retryAfter: string | undefined
 }
 /**
  * Gives the application a copy of one real request, with another method, URL and further headers. Rejects if there is
@@ -42,7 +45,7 @@ export function copiesToServer(server: Server, socket: Socket, given: IncomingHt
     })
     if (method === 'POST') request.push(CALL_BODY)
     request.push(null)
-    return dispatch(server, request)
+    return dispatch(server, markAsCopy(request))
   }
 }
 
@@ -51,10 +54,11 @@ export function copiesToHandler(handler: (request: Request) => Response | Promis
   return async (method, url, more) => {
     const headers = headersOf(method, Object.fromEntries(real.headers), more)
     const request = requestOf(origin + url, { method, body: method === 'POST' ? CALL_BODY : null }, headers)
-    const response = await within(RESPONSE_TIMEOUT_MS, Promise.resolve(handler(request)))
+    const response = await within(RESPONSE_TIMEOUT_MS, Promise.resolve(handler(markAsCopy(request))))
     if (response === undefined) throw new Error('the application has not answered')
     response.body?.cancel().catch(() => {})
-    return { status: response.status, cookies: response.headers.getSetCookie() }
+    const retryAfter = response.headers.get('retry-after') ?? undefined
+    return { status: response.status, cookies: response.headers.getSetCookie(), retryAfter }
   }
 }
 
@@ -85,7 +89,8 @@ async function dispatch(server: Server, request: IncomingMessage): Promise<Respo
       response.once('finish', resolve).once('close', reject)
       server.emit('request', request, response)
     })
-    return { status: response.statusCode, cookies: [response.getHeader('set-cookie') ?? []].flat().map(String) }
+    const cookies = [response.getHeader('set-cookie') ?? []].flat().map(String)
+    return { status: response.statusCode, cookies, retryAfter: response.getHeader('retry-after')?.toString() }
   } finally {
     clearTimeout(timer)
     request.resume()

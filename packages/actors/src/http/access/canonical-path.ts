@@ -3,6 +3,7 @@
 //
 // Invariant: two paths have the same canonical path only if they name the same door, key and handler, and the paths
 // that Troupe's client sends are canonical.
+import { unescape } from 'node:querystring'
 import { decodeSegment } from './access-control.ts'
 
 /** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. */
@@ -37,6 +38,12 @@ export function mountPathOf(url: string, path: string, base: string): string {
   if (prefix === `${base}/`) return base
   return URL.parse(prefix, 'http://localhost')?.pathname.replaceAll(/\/+/g, '/').slice(0, -1) ?? base
 }
+
+/** Returns all that some framework could take for a segment of a URL's path: decoded, and in lower case. */
+export const segmentsOf = (url: string): string[] =>
+  unescape(pathOfUrl(url))
+    .toLowerCase()
+    .split(/[/\\;#]/)
 
 export const pathOfUrl = (url: string): string => url.split('?', 1)[0]!
 export const queryOfUrl = (url: string): string => url.slice(pathOfUrl(url).length + 1)

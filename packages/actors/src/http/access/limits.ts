@@ -141,10 +141,16 @@ export class Limiter {
 const tooMany = (detail: string, retryAfter: number): Denied =>
   new Denied(429, 'too-many-requests', detail, { retryAfter })
 
+/** The seconds after which a caller may try again to open a feed or a stream. */
+const OPEN_RETRY_AFTER = 5
+/** The refusal of a caller who has its limit of open feeds or streams. */
+export const tooManyOpen = (what: 'feeds' | 'streams', limit: number, ran: Ran): Denied =>
+  new Denied(429, 'too-many-requests', `${limit} ${what} are the limit`, { retryAfter: OPEN_RETRY_AFTER, ran })
+
 /** Counts the open feeds, or the open streams, of each caller and of all. `ran` is that of a refusal. */
 function openCounter(what: 'feeds' | 'streams', limit: readonly [number, number], ran: Ran): CountOpen {
   const byCaller = new Map<string | undefined, number>()
-  const more = { retryAfter: 5, ran }
+  const more = { retryAfter: OPEN_RETRY_AFTER, ran }
   let total = 0
   const change = (callerKey: string | undefined, by: number): void => {
     const count = (byCaller.get(callerKey) ?? 0) + by
@@ -155,8 +161,7 @@ function openCounter(what: 'feeds' | 'streams', limit: readonly [number, number]
   return callerKey => {
     const [each, all] = limit
     if (total >= all) throw new Denied(503, `too-many-${what}`, `${all} ${what} are open already`, more)
-    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each)
-      throw new Denied(429, 'too-many-requests', `${each} ${what} are the limit`, more)
+    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each) throw tooManyOpen(what, each, ran)
     change(callerKey, 1)
     return () => change(callerKey, -1)
   }

@@ -8,10 +8,11 @@
 // - A copy never runs a call or starts a feed, and is never addressed to the application's other routes.
 // - `identify` sees the headers and the async context as the middleware has left them, and no token that the
 //   middleware has not seen.
+// - The gateway's limits bound the copies of a connection, and a feed leaves nothing here once it is checked.
 // - What comes from the network, and cannot be checked, is refused or redirected.
-import { AsyncResource } from 'node:async_hooks'
-import { randomUUID } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'
+import { Socket } from 'node:net'
+import { within } from '../../runtime/offload/time-limit.ts'
 import type { HttpAnswer } from '../answer.ts'
 import { type Incoming, WebIncoming } from '../incoming.ts'
 import { Denied, notFound } from '../problem.ts'
@@ -21,25 +22,35 @@ import {
   mountPathOf,
   pathOfUrl,
   queryOfUrl,
+  segmentsOf,
   UNUSUAL_URL,
   withoutDoubleSlashes,
 } from './canonical-path.ts'
 import { carrierOf, isMarked, originalUrlOf } from './carriers.ts'
+import type { Copies } from './copies.ts'
+import { Limiter } from './limits.ts'
 
-/** The header that marks a copy, with a random id. Unlike an object's identity, it survives every framework. */
-const CHECK_HEADER = 'troupe-check'
-/** The maximum number of paths and tokens for which one connection remembers that they have passed. */
+/** The maximum number of calls for which one connection remembers that they have passed. */
 const MAX_PASSED = 1_000
-/** A longer path with its query and token is checked each time, so that it takes no memory. */
-const MAX_PASSED_CHARS = 16_384
+/** The maximum length of all their paths and tokens together. */
+const MAX_PASSED_CHARS = 2 ** 18
+/** How long a respelled request waits for its copy, which may be queued behind that very request. */
+const RESPELLED_TIMEOUT_MS = 2_000
+/** The seconds after which a client asks again, if the application's 429 names none. */
+const DEFAULT_RETRY_AFTER = 5
 
 export interface MiddlewareDeps {
   /** The gateway's option `base`. */
   readonly base: string
+  readonly copies: Copies
+  /** The gateway's limit on the calls per second of one caller. */
+  readonly rate: number
   /** Returns the path of a target below the base, and its query. Throws Denied. */
   pathOf(target: string): [path: string, query: string | undefined]
   /** Returns true if this gateway serves the path, which is relative to the base. */
   serves(path: string): boolean
+  /** Returns true if the door of this name has the handler or event. */
+  exposes(door: string, name: string): boolean
   /** Returns true for a server of `serve`, which has no middleware. */
   isOwnServer(server: Server): boolean
   warn(text: string): void
@@ -75,12 +86,11 @@ interface Copy {
   readonly headers?: IncomingHttpHeaders
   /** What the log calls the request, if the application seems to have no route for it. */
   readonly subject?: string
+  readonly isUpgrade?: boolean
 }
 
 export class MiddlewareChecks {
   readonly #deps: MiddlewareDeps
-  /** The running checks by id, each with its copy once that has arrived. */
-  readonly #running = new Map<string, Incoming | undefined>()
   /** The subjects for which a check has passed, or the log has said that none does. */
   readonly #knownSubjects = new Set<string>()
 
@@ -88,44 +98,42 @@ export class MiddlewareChecks {
     this.#deps = deps
   }
 
-  /** Answers the copy of a check. Returns undefined for any other request. */
-  answer(incoming: Incoming): HttpAnswer | undefined {
-    const id = incoming.isMessage === true ? undefined : incoming.header(CHECK_HEADER)
-    if (id === undefined) return undefined
-    incoming.context = new AsyncResource('TroupeRequest')
-    if (this.#running.has(id)) this.#running.set(id, incoming)
-    return { status: 204, headers: { 'cache-control': 'no-store' } }
-  }
-
   /** Returns true if middleware has seen this request at another spelling of `path` than the canonical one. */
   isRespelled(incoming: Incoming, path: string): boolean {
     if (incoming.isMessage === true || incoming.isLocal === true) return false
     const url = urlOf(incoming)
     if (!UNUSUAL_URL.test(url) && (url === incoming.target || !UNUSUAL_URL.test(incoming.target))) return false
-    return pathOfUrl(url) !== `${mountPathOf(url, path, this.#deps.base)}/${canonicalPath(path)}`
+    if (pathOfUrl(url) === `${mountPathOf(url, path, this.#deps.base)}/${canonicalPath(path)}`) return false
+    return !isFromOtherRoute(url, path)
   }
   /**
-   * Passes a respelled request through the middleware at its canonical path. If the application is out of reach,
-   * resolves with a redirect to that path. Rejects with Denied.
+   * Passes a respelled request through the middleware at its canonical path. If the application is out of reach or
+   * does not answer, resolves with a redirect to that path. Rejects with Denied.
    */
   async passRespelled(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer | undefined> {
     const canonical = canonicalPath(path)
     const route = this.#routeOf(incoming, path)
     if (route === 'own') return undefined
     if (route === 'unknown') {
-      // the location is relative, as the framework may have stripped a prefix
-      const location = `./${'../'.repeat(path.split('/').length - 1)}${canonical}${query ? `?${query}` : ''}`
-      return { status: 308, headers: { location } }
+      // a test may spell a key as it likes. A door stays guarded, as serverless adapters make up their requests too
+      const url = urlOf(incoming)
+      const door = `${mountPathOf(url, path, this.#deps.base)}/${canonical.split('/', 1)[0]!}/`
+      if (url.startsWith(door) && (isInjected(incoming) || !isFromNetwork(incoming))) return undefined
+    } else {
+      const passed = await within(RESPELLED_TIMEOUT_MS, this.#pass(route, { method: incoming.method, path: canonical }))
+      if (passed !== undefined) return void (incoming.passed = passed.incoming)
+      this.#warnOfSilence()
     }
-    incoming.passed = (await this.#pass(route, { method: incoming.method, path: canonical })).incoming
-    return undefined
+    // the location is relative, as the framework may have stripped a prefix
+    const location = `./${'../'.repeat(path.split('/').length - 1)}${canonical}${query ? `?${query}` : ''}`
+    return { status: 308, headers: { location } }
   }
 
   /** Passes the upgrade of a WebSocket at `path`, and returns the check for its messages. Rejects with Denied. */
   async passUpgrade(server: Server, upgrade: IncomingMessage, path: string): Promise<Passed & { check: MessageCheck }> {
     const send = copiesToServer(server, upgrade.socket, upgrade.headers)
     const route = { send, mountPath: this.#deps.base, query: queryOfUrl(upgrade.url!) }
-    const passed = await this.#pass(route, { method: 'GET', path, subject: 'a WebSocket' })
+    const passed = await this.#pass(route, { method: 'GET', path, subject: 'a WebSocket', isUpgrade: true })
     return { ...passed, check: this.#checkOfMessages(route) }
   }
   /** Returns the check for the feeds of an event stream at `path`, or undefined if they need none. Throws Denied. */
@@ -176,6 +184,9 @@ export class MiddlewareChecks {
 
   #checkOfMessages(route: Route): MessageCheck {
     const passed = new Map<string, Promise<Passed>>()
+    let passedChars = 0
+    // the caller is not known before its check, so the connection as a whole gets the rate of one caller
+    const limiter = new Limiter({ rate: this.#deps.rate })
     const check: MessageCheck = async (method, target, authorization) => {
       const [path, query] = this.#deps.pathOf(this.#deps.base + target)
       if (!path.includes('/')) throw notFound()
@@ -190,15 +201,27 @@ export class MiddlewareChecks {
               headers: { ...headers, accept: 'text/event-stream' },
               subject: 'a feed',
             }
-      const key = JSON.stringify(copy)
-      if (passed.size >= MAX_PASSED) passed.clear()
-      const outcome = passed.get(key) ?? this.#pass(route, copy)
-      if (key.length <= MAX_PASSED_CHARS) passed.set(key, outcome)
+      // admission refuses all unknown names of a door. One copy shows whether the caller may learn even that
+      const [door, name] = [copy.path.split('/', 1)[0]!, copy.path.slice(copy.path.lastIndexOf('/') + 1)]
+      const isKnown = this.#deps.exposes(door, decodeURIComponent(name))
+      const key = JSON.stringify(isKnown ? copy : [door, authorization])
+      let outcome = passed.get(key)
+      if (outcome === undefined || !isKnown) limiter.countCall('connection', undefined)
+      if (outcome === undefined) {
+        passedChars += key.length
+        if (passed.size >= MAX_PASSED || passedChars > MAX_PASSED_CHARS) {
+          passed.clear()
+          passedChars = key.length
+        }
+        passed.set(key, (outcome = this.#pass(route, copy)))
+      }
+      let isKept = false
       try {
-        return (await outcome).incoming
-      } catch (error) {
-        passed.delete(key)
-        throw error
+        const { incoming } = await outcome
+        isKept = isKnown && method === 'POST' // only calls are repeated on a connection
+        return incoming
+      } finally {
+        if (!isKept && passed.delete(key)) passedChars -= key.length
       }
     }
     // checks run side by side, but end in order, so that messages keep theirs
@@ -211,18 +234,19 @@ export class MiddlewareChecks {
   }
 
   async #pass(route: Route, copy: Copy): Promise<Passed> {
-    const { method, path, query, headers, subject } = copy
+    const { method, path, query, headers, subject, isUpgrade = false } = copy
     if (!this.#deps.serves(path)) throw notFound()
     const queries = [query, route.query].filter(Boolean).join('&')
     const url = `${route.mountPath}/${path}`
-    const id = randomUUID()
-    this.#running.set(id, undefined)
-    const { status, cookies } = await route
-      .send(method, queries === '' ? url : `${url}?${queries}`, { ...headers, [CHECK_HEADER]: id })
-      .catch(() => ({ status: 503, cookies: [] }))
-    const incoming = this.#running.get(id)
-    this.#running.delete(id)
-    if (status < 300 && incoming !== undefined && pathOfUrl(incoming.target) === `${this.#deps.base}/${path}`) {
+    const [head, incoming] = await this.#deps.copies.track(path, isUpgrade, mark =>
+      route.send(method, queries === '' ? url : `${url}?${queries}`, { ...headers, ...mark }).catch(() => undefined),
+    )
+    if (head === undefined) {
+      this.#warnOfSilence()
+      throw refusalOf(503)
+    }
+    const { status, cookies, retryAfter } = head
+    if (status < 300 && incoming !== undefined) {
       if (subject !== undefined) this.#knownSubjects.add(subject)
       if (incoming instanceof WebIncoming) incoming.address ??= route.address
       return { incoming, cookies }
@@ -236,7 +260,14 @@ export class MiddlewareChecks {
         `${subject} was refused, as the server's request handlers answered ${method} ${url} with ${status}. ` +
           'Unless that is your login, let them pass this request to api.node or api.fetch (reported once)',
       )
-    throw refusalOf(status)
+    throw refusalOf(status, secondsOf(retryAfter))
+  }
+  #warnOfSilence(): void {
+    this.#warnOnce(
+      'no answer',
+      'your middleware has not answered the copy of a request. If it lets requests wait for each other, as a session ' +
+        'lock does, let it skip those for which api.isCheck(request) is true (reported once)',
+    )
   }
   #warnOnce(subject: string, text: string): void {
     if (!this.#knownSubjects.has(subject)) this.#deps.warn(text)
@@ -249,6 +280,14 @@ function urlOf(incoming: Incoming): string {
   const carrier = carrierOf(incoming)
   return carrier === undefined ? incoming.target : originalUrlOf(carrier)
 }
+/** True if a route of the application has made the request, as the caller's `url` does not name its door and handler. */
+function isFromOtherRoute(url: string, path: string): boolean {
+  const [door = '', ...rest] = path.split('/')
+  const named = segmentsOf(url)
+  return !door.includes('%') && !segmentsOf(`${door}/${rest.at(-1) ?? door}`).every(part => named.includes(part))
+}
+/** True for an imitation of a request of node:http, such as that of `fastify.inject`. */
+const isInjected = ({ carrier }: Incoming): boolean => carrier !== undefined && !(carrier.socket instanceof Socket)
 /** False for a Request that the program has made itself, as a test does. */
 function isFromNetwork(incoming: Incoming): boolean {
   const { headers } = incoming.request()
@@ -258,11 +297,18 @@ function isFromNetwork(incoming: Incoming): boolean {
 /** True for the statuses with which a login or a rate limit usually answers. Others may mean a missing route. */
 const isLoginRefusal = (status: number): boolean => (status >= 300 && status < 400) || [401, 403, 429].includes(status)
 
+/** Parses the header `retry-after`, which has seconds or a date. Returns undefined unless it names a later time. */
+function secondsOf(retryAfter = ''): number | undefined {
+  const seconds = /^[\d.]+$/.test(retryAfter) ? Number(retryAfter) : (Date.parse(retryAfter) - Date.now()) / 1_000
+  return seconds > 0 ? Math.ceil(seconds) : undefined
+}
+
 /** Returns the error for a status of the login. It has `retryAfter` if the status says nothing about the caller. */
-export function refusalOf(status: number): Denied {
+export function refusalOf(status: number, retryAfter?: number): Denied {
   const detail = `the server has answered this request with ${status}`
-  if (status === 429) return new Denied(status, 'too-many-requests', detail, { retryAfter: 1 })
-  if (status >= 500) return new Denied(503, 'service-unavailable', detail, { retryAfter: 1 })
+  if (status === 429)
+    return new Denied(status, 'too-many-requests', detail, { retryAfter: retryAfter ?? DEFAULT_RETRY_AFTER })
+  if (status >= 500) return new Denied(503, 'service-unavailable', detail, { retryAfter: retryAfter ?? 1 })
   // a login page, or a redirect to one, is a refusal too
   return status <= 401 ? new Denied(401, 'unauthorized', detail) : new Denied(status, 'forbidden', detail)
 }

@@ -9,7 +9,7 @@ import { queryArguments } from '../calls/arguments.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type GatewayFeeds, ReplyIsStream } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
-import type { Limiter } from '../access/limits.ts'
+import { type Limiter, tooManyOpen } from '../access/limits.ts'
 import type { MiddlewareChecks } from '../access/middleware.ts'
 import { eventText, HEARTBEAT, isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
 import { LOOPBACK } from '../access/origins.ts'
@@ -83,7 +83,10 @@ export class FeedRoutes {
     // response could stay open for ever
     let open = subscriptions.length
     if (open === 0) sink.end()
-    for (const subscription of subscriptions) {
+    // the limit on a caller's feeds also bounds the copies that one request can cause
+    const isCounted = caller.json !== undefined || this.#deps.admission.addressOf(incoming) !== undefined
+    const maxChecked = isCounted ? this.#deps.limiter.limits.feeds[0] : Infinity
+    for (const [index, subscription] of subscriptions.entries()) {
       const send = (message: FeedMessage): void => {
         const text = `data: ${numberedText(subscription.of, message)}\n\n`
         if (message.isAnswer === true) sink.pushAnswer(text, send)
@@ -92,6 +95,10 @@ export class FeedRoutes {
       }
       if (check === undefined) {
         void this.subscribe(incoming, subscription, sink, closed, send, () => caller)
+        continue
+      }
+      if (index >= maxChecked) {
+        send({ event: 'problem', data: this.#deps.problemJson(tooManyOpen('feeds', maxChecked, 'no')) })
         continue
       }
       // the feeds of a stream share its token, which the middleware has seen

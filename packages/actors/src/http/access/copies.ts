@@ -1,0 +1,91 @@
+// Recognizes the copy of a middleware check when it comes back to a gateway, whatever the middleware has done to it.
+//
+// Invariants:
+// - A copy has three marks, as middleware may remove some: a property, a header, and its async context.
+// - `isCheck` trusts only the marks that no caller's request can have. An async context can pass to another request.
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import { randomUUID } from 'node:crypto'
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import type { HttpAnswer } from '../answer.ts'
+import { type Incoming, NodeIncoming } from '../incoming.ts'
+import { pathOfUrl } from './canonical-path.ts'
+
+/** The header with a copy's random id. It survives a framework that builds a request of its own. */
+const CHECK_HEADER = 'troupe-check'
+const CHECK = Symbol('check')
+
+/** The way of one copy through the application. */
+interface Check {
+  readonly id: string
+  /** The path at which the copy must arrive, with the gateway's base. */
+  readonly target: string
+  /** The start of that path, up to the name of the door. */
+  readonly door: string
+  /** True if the middleware sees the real request in no other way than by this copy. */
+  readonly isUpgrade: boolean
+  arrived?: Incoming | undefined
+}
+type Marked = { [CHECK]?: Check } | undefined
+
+const currentCheck = new AsyncLocalStorage<Check | undefined>()
+
+/** Gives a made-up request the property of the copy that is being sent. */
+export const markAsCopy = <R extends object>(request: R): R =>
+  Object.assign(request, { [CHECK]: currentCheck.getStore() })
+
+export class Copies {
+  readonly #base: string
+  readonly #running = new Map<string, Check>()
+
+  constructor(base: string) {
+    this.#base = base
+  }
+
+  /** Runs `send`, which gets the copy's header. Resolves with its result, and with the copy if that has reached `path`. */
+  async track<T>(
+    path: string,
+    isUpgrade: boolean,
+    send: (header: IncomingHttpHeaders) => Promise<T>,
+  ): Promise<[result: T, arrived: Incoming | undefined]> {
+    const id = randomUUID()
+    const door = `${this.#base}/${path.split('/', 1)[0]!}/`
+    const check: Check = { id, target: `${this.#base}/${path}`, door, isUpgrade }
+    this.#running.set(id, check)
+    try {
+      return [await currentCheck.run(check, send, { [CHECK_HEADER]: id }), check.arrived]
+    } finally {
+      this.#running.delete(id)
+      check.arrived = undefined // a timer that the middleware has started keeps `check`
+    }
+  }
+
+  /** Answers a copy, or what claims to be one. Returns undefined for any other request. */
+  answer(incoming: Incoming): HttpAnswer | undefined {
+    if (incoming.isMessage === true) return undefined
+    const id = incoming.header(CHECK_HEADER) ?? checkWithoutHeader(incoming)?.id
+    if (id === undefined) return undefined
+    const check = this.#running.get(id)
+    const headers = { 'cache-control': 'no-store' }
+    if (check?.target !== pathOfUrl(incoming.target)) return { status: 409, headers }
+    incoming.context = currentCheck.run(undefined, () => new AsyncResource('TroupeRequest'))
+    check.arrived = incoming
+    return { status: 204, headers }
+  }
+
+  isCheck(request: IncomingMessage | Request): boolean {
+    const { headers } = request
+    const id = typeof headers.get === 'function' ? headers.get(CHECK_HEADER) : Reflect.get(headers, CHECK_HEADER)
+    return ((request as Marked)?.[CHECK] ?? this.#running.get(id as string))?.isUpgrade === false
+  }
+}
+
+function checkWithoutHeader(incoming: Incoming): Check | undefined {
+  const { carrier } = incoming
+  const ofCarrier = (carrier as Marked)?.[CHECK]
+  if (ofCarrier !== undefined && incoming instanceof NodeIncoming) return ofCarrier
+  // the request of a server shows by itself whether it is a copy, even if a queue resumes it in another's context
+  const check = (carrier?.socket as { server?: unknown } | undefined)?.server ? ofCarrier : currentCheck.getStore()
+  if (check === undefined) return undefined
+  // middleware may make calls of its own while it has a copy, such as to a door with sessions
+  return incoming.isLocal !== true && `${pathOfUrl(incoming.target)}/`.startsWith(check.door) ? check : undefined
+}
