@@ -10,6 +10,7 @@ import type { FeedUpdateWire, FollowRequestWire } from './feed.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import { MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
 import { threadOf } from './thread.ts'
+import { renewSubscription } from '../supervision/renewed-work.ts'
 import { noteOrigin } from '../supervision/standing-work.ts'
 
 /** An actor's subscription as plain data, for moves and checkpoints. */
@@ -31,6 +32,7 @@ export function subscribe(cell: Cell, token: number, { to, at }: SubscriptionWir
 export function follow(cell: Cell, subscription: SubscriptionWire): void {
   const more = cell.ensureExtra()
   cell.methodNamed(subscription.method) // throws if there is no such handler
+  if (renewSubscription(cell, subscription)) return
   const token = ++more.timerCount
   ;(more.subscriptions ??= new Map()).set(token, subscription)
   more.transactions?.ownTurn()?.onRollback(() => more.subscriptions?.delete(token))

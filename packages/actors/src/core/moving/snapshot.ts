@@ -233,7 +233,8 @@ export function runtimeStateOf(cell: Cell, carried?: ReadonlySet<unknown>): Runt
 function feedOf(cell: Cell): CallData[] {
   const { extra, parent } = cell
   const mayHaveStanding =
-    extra?.hasRareFields === true && (parent !== undefined || (extra.origins ?? extra.supervisor) !== undefined)
+    extra?.hasRareFields === true &&
+    (parent !== undefined || (extra.origins ?? extra.supervisor ?? extra.timers) !== undefined)
   const standing = mayHaveStanding ? standingWorkOf(cell) : undefined
   if (extra?.feed === undefined && extra?.subscriptions === undefined && standing === undefined) return []
   const data = [extra!.feed?.data(), [...(extra!.subscriptions ?? [])]]

@@ -1,4 +1,4 @@
-// Writes the arguments of a goroutine as text, so that two calls can be compared across threads and nodes.
+// Writes the arguments of a goroutine, a timer or a subscription as text, so that two calls can be compared across threads and nodes.
 //
 // Invariant: arguments are equal if their texts and their channels are. A channel has no lasting name until it is
 // shared, so the text has only its position. Internal values that are tied to a thread have no text.

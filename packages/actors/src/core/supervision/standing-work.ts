@@ -16,11 +16,15 @@ import { threadOf } from './thread.ts'
 
 const MAX_AWAKE_MS = 3_600_000
 
-/** What moves with an actor: the origins of its work, the timers that keep it awake, and its supervised goroutines. */
+/**
+ * What moves with an actor: the origins of its work, the timers that keep it awake, its supervised goroutines, and the ms
+ * of its one-shot timers, for `started` to compare (renewed-work.ts). A node of 0.8.0 ignores the last item.
+ */
 export type StandingWorkData = [
   origins: [name: string, origin: WorkOrigin][],
   awaitedTimers: number[],
   supervised?: unknown,
+  delays?: [timer: number, ms: number][],
 ]
 
 export const childLabel = ({ protocol }: Address): string => `child '${layersIn(protocol).at(-1)!.name}'`
@@ -72,17 +76,22 @@ export function warnOfDropped(cell: Cell, why: string, only?: 'subscription'): v
 }
 
 /** Returns undefined if there is nothing to carry. */
-export function standingWorkOf({ extra }: Cell): StandingWorkData | undefined {
-  const awaited = [...(extra!.timers?.values() ?? [])].filter(({ isAwaited }) => isAwaited)
-  const { origins, supervisor } = extra!
-  if ((origins ?? supervisor) === undefined && awaited.length === 0) return undefined
+export function standingWorkOf(cell: Cell): StandingWorkData | undefined {
+  const { timers, origins, supervisor } = cell.extra!
+  const all = [...(timers?.values() ?? [])]
+  const awaited = all.filter(({ isAwaited }) => isAwaited)
+  const mayRenew = all.length > 0 && cell.loaded!.behavior.started !== undefined && !managesOwnWork(cell)
+  const delayed = mayRenew ? all.filter(({ repeats, ms }) => !repeats && ms !== undefined) : []
+  if ((origins ?? supervisor) === undefined && awaited.length + delayed.length === 0) return undefined
   const data: StandingWorkData = [[...(origins ?? [])], awaited.map(({ number }) => number)]
-  if (supervisor !== undefined) data[2] = supervisor.toWire()
+  if (supervisor !== undefined || delayed.length > 0) data[2] = supervisor?.toWire()
+  if (delayed.length > 0) data[3] = delayed.map(({ number, ms }) => [number, ms!])
   return data
 }
-export function restoreStandingWork(cell: Cell, [origins, awaitedTimers, supervised]: StandingWorkData): void {
+export function restoreStandingWork(cell: Cell, [origins, awaitedTimers, supervised, delays]: StandingWorkData): void {
   const { extra } = cell
   if (supervised !== undefined) threadOf(cell).goroutines.restoreSupervisor(cell, supervised)
   extra!.origins = new Map(origins)
   for (const number of awaitedTimers) extra!.timers!.get(number)!.isAwaited = true
+  for (const [number, ms] of delays ?? []) extra!.timers!.get(number)!.ms = ms
 }

@@ -41,6 +41,8 @@ export class UserTimer extends TimerNode implements SelfCall {
   readonly #args: unknown[]
   /** The ms between two calls; undefined for a one-shot timer. */
   readonly #period: number | undefined
+  /** The ms that `ctx.after` or `ctx.every` was given. Undefined if those of a one-shot timer have not moved with it. */
+  ms: number | undefined
   cancelled = false
   /** True if the timer keeps its actor from being passivated (core/supervision/standing-work.ts). */
   isAwaited = false
@@ -51,7 +53,15 @@ export class UserTimer extends TimerNode implements SelfCall {
     this.number = number
     this.method = method
     this.#args = args
-    this.#period = period
+    this.#period = this.ms = period
+  }
+
+  get repeats(): boolean {
+    return this.#period !== undefined
+  }
+  /** What equal timers have in common, apart from their `ms` (core/supervision/renewed-work.ts). */
+  get call(): [method: number, repeats: boolean, args: unknown[]] {
+    return [this.method, this.repeats, this.#args]
   }
 
   data(): TimerData {
@@ -89,6 +99,18 @@ export class UserTimer extends TimerNode implements SelfCall {
     this.cancelled = true
     extra!.timers?.delete(this.number)
     extra!.touch()
+  }
+
+  /** Puts a timer of the same number in this one's place, whose time counts from now. A call that is due is dropped. */
+  restart(): void {
+    const { core, extra } = this.cell
+    const timer = new UserTimer(this.cell, this.number, this.method, this.#args, this.#period)
+    timer.ms = this.ms
+    core.timers.clear(this)
+    this.cancelled = true
+    extra!.timers!.set(this.number, timer)
+    extra!.touch()
+    core.timers.set(timer, core.platform.now() + this.ms!)
   }
 
   take(): unknown[] {
