@@ -78,7 +78,7 @@ async function play(host: string, disturbance?: string): Promise<Outcome> {
     if (disturbance !== undefined) await DISTURBANCES[disturbance]!(cluster, home, urlOf(2))
     await system.sleep(12_000) // longer than the leases
     for (const [row, ref] of keepers) outcome[row] = await ref.ask.use(row, props).catch(String)
-    return { ...outcome, problems: problems.filter(text => !text.includes('has lost its timer, as it was idle')) }
+    return { ...outcome, problems: [...problems] }
   }
   return await simulateNodes(SEED, run, { nodes: 2, threads: 2 })
 }

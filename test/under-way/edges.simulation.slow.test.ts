@@ -270,14 +270,6 @@ describe('an idle key', () => {
     }),
   )
 
-  test('warns once of distant timers', () =>
-    onThreads(async (sim, _ref, reports) => {
-      const group = await sim.spawn(sharded(worker, { shards: 2, idle: 2_000 }))
-      await Promise.all(KEYS.map(key => group.at(key).ask.after(2 * 3_600_000)))
-      await sim.sleep(5_000)
-      expect(reports).toEqual([expect.stringContaining("a key of 'worker' has lost its timer")])
-    }))
-
   test('ends without a warning if started() sets its timers', () =>
     onThreads(async (sim, _ref, reports) => {
       const key = (await sim.spawn(sharded(persistent(poller), { shards: 1, idle: 2_000 }))).at('k')

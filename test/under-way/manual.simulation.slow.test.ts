@@ -54,8 +54,14 @@ test('each member of ctx has a row, or leaves nothing under way', () => {
 
 const ROWS_OF_LINE: Record<string, RowName[]> = {
   // test/kept-values has the lock.
-  '`after`, `later`, channel, lock in the state': ['after', 'later', 'own channel with a value'],
-  '`every`, watch, subscription, child': ['every', 'watch', 'subscription', 'named child with state'],
+  'timer, subscription, `later`, channel, lock in the state': [
+    'after',
+    'every',
+    'subscription',
+    'later',
+    'own channel with a value',
+  ],
+  'watch, child': ['watch', 'named child with state'],
   'piped promise': ['piped promise'],
   '`run`, channel wait, other lock, piped use of `ctx`': [
     'piped run',

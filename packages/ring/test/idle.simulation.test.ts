@@ -2,7 +2,7 @@
 import { behavior, type Context, goroutine, type Later, offload, type Ref, thread } from '@troupe/actors'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 
 const [IDLE, WORK] = [100, 1_000]
 let sim: Simulation
@@ -23,7 +23,13 @@ const helper = behavior(import.meta, {
   },
 })
 
+let startsTimers = false
 const definition = {
+  started(ctx: Ctx) {
+    if (!startsTimers) return
+    ctx.after(2 * 3_600_000, 'note')
+    ctx.every(IDLE / 2, 'tick')
+  },
   state: () => ({ notes: [] as string[], reply: undefined as Later<void> | undefined }),
   stopping: (_ctx: unknown, why: string) => void (why === 'stopped' && ends.push(sim.now())),
   options: { interleaved: { interleave: true } },
@@ -43,10 +49,6 @@ const definition = {
       const reply = ctx.later<void>()
       ctx.spawn(helper, undefined, { on: thread(on) }).tell.answer(reply)
       return reply
-    },
-    timers(ctx: Ctx) {
-      ctx.after(2 * 3_600_000, 'note')
-      ctx.every(IDLE / 2, 'tick')
     },
     tick: () => sim.sleep(IDLE),
     delegate(ctx: Ctx, on: number) {
@@ -105,8 +107,10 @@ describe.each([
     }
   })
 
-  test('distant and repeating timers keep nobody awake, not even one whose turns never pause', async () => {
-    expect(await lifetime(kind, 1, ref => ref.ask.timers())).toBeLessThan(WORK)
+  test('the timers of started keep nobody awake, not even one whose turns never pause', async () => {
+    startsTimers = true
+    onTestFinished(() => void (startsTimers = false))
+    expect(await lifetime(kind, 1, ref => ref.ask.notes())).toBeLessThan(WORK)
   })
 })
 

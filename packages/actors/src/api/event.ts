@@ -88,8 +88,8 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
       threadOf(context[scopeOwner]()).feeds.say(context, name, data, store)
     },
     follow(ctx, of, then, ...args) {
-      const cell = (ctx as unknown as CoreContext)[scopeOwner]()
-      threadOf(cell).feeds.followBy(cell, { to: checkRef(of), name, method: then, args, at: '' })
+      const context = ctx as unknown as CoreContext
+      threadOf(context[scopeOwner]()).feeds.followBy(context, { to: checkRef(of), name, method: then, args, at: '' })
     },
     on(system, of, listener) {
       const core = threadOf((system as unknown as { [scopeOwner](): RefReceiver })[scopeOwner]())

@@ -50,6 +50,7 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
   // The key's events arise on the other node now, and those for its subscriptions arrive there.
   if (cell.current === undefined) cell.extra?.feed?.redirectActors()
   if (cell.extra?.subscriptions?.size) warnOfDropped(cell, IS_DISPLACED, 'subscription')
+  for (const subscription of cell.extra?.subscriptions?.values() ?? []) subscription.isAwaited = false
   if (!hasOnlyStartedWork(cell)) return false
   displaced.add(cell)
   warnOfDropped(cell, IS_DISPLACED)
@@ -66,7 +67,7 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
   return true
 }
 
-/** Like `ctx.stop()`, for an idle actor. It warns of the timers, watches and children that a message has asked for. */
+/** Like `ctx.stop()`, for an idle actor. It warns of the watches and children that a message has asked for. */
 export function stopAsIdle(ctx: Sends): void {
   const { core, cell } = receiver(ctx)
   warnOfDropped(cell!, WAS_IDLE)

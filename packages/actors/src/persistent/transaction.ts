@@ -103,6 +103,7 @@ export class Transactions {
     this.open = undefined
     transaction.origin.commit()
     if (forgets) cell.extra!.timers?.forEach(timer => timer.cancel())
+    if (forgets) cell.extra!.subscriptions?.forEach(subscription => (subscription.isAwaited = false))
     if (forgets || changes.state !== undefined) activation.isForgotten = forgets
     const publish = cell.extra!.feed?.detach(turn)
     if (publish !== undefined) changes.effects.push(error => error === undefined && publish())

@@ -7,7 +7,7 @@ import { isStillRead } from '../channels/moves/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { cutGoroutine, cutLeftWork, cutTurns, overtimeMs, reportCut } from '../supervision/cuts.ts'
 import type { Round } from '../supervision/emptying.ts'
-import { warnOfDropped } from '../supervision/standing-work.ts'
+import { awaitsTimer, warnOfDropped } from '../supervision/standing-work.ts'
 import { type RemainingKind, roleOf, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
@@ -120,7 +120,7 @@ function isAwaitedKey(cell: Cell, until: number): boolean {
   if (roleOf(cell) !== 'pinned key') return false
   const { turn, mailbox, extra } = cell
   if (turn !== undefined || mailbox?.count || extra!.concurrentTurns?.size) return true
-  return extra!.timers?.values().some(({ isAwaited, due }) => isAwaited && due < until) === true
+  return awaitsTimer(cell, until)
 }
 
 /** True for the work of an actor that has moved, and of a proxy, which passes on the messages of others. */

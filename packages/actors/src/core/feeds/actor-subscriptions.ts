@@ -3,15 +3,17 @@
 // Invariants:
 // - Like a timer or a watch, a subscription moves with the actor and ends with its incarnation.
 // - An update for a subscription that has ended is answered with UNFOLLOW.
+import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { ActorRef } from '../actors/ref.ts'
 import type { Cell } from '../turns/cell.ts'
+import type { Turn } from '../turns/turn.ts'
 import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
 import type { FeedUpdateWire, FollowRequestWire } from './feed.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import { MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
 import { threadOf } from './thread.ts'
 import { renewSubscription } from '../supervision/renewed-work.ts'
-import { noteOrigin } from '../supervision/standing-work.ts'
+import { handlesMessage, noteOrigin } from '../supervision/standing-work.ts'
 
 /** An actor's subscription as plain data, for moves and checkpoints. */
 export type SubscriptionData = readonly [token: number, hearing: SubscriptionWire]
@@ -29,14 +31,15 @@ export function subscribe(cell: Cell, token: number, { to, at }: SubscriptionWir
   to.tellUnknown(FOLLOW, [selfOf(cell), token, request])
 }
 
-export function follow(cell: Cell, subscription: SubscriptionWire): void {
+export function follow(cell: Cell, subscription: SubscriptionWire, turn: Turn | undefined): void {
   const more = cell.ensureExtra()
   cell.methodNamed(subscription.method) // throws if there is no such handler
   if (renewSubscription(cell, subscription)) return
   const token = ++more.timerCount
   ;(more.subscriptions ??= new Map()).set(token, subscription)
   more.transactions?.ownTurn()?.onRollback(() => more.subscriptions?.delete(token))
-  if (more.as !== undefined) noteOrigin(cell, subscription.method)
+  if (cell.parent !== undefined && handlesMessage(cell, turn)) subscription.isAwaited = true // only children are passivated
+  if (more.as !== undefined) noteOrigin(cell, subscription.method, turn)
   more.touch()
   threadOf(cell).feeds.register(cell, token, subscription)
   if (!subscription.isShared) subscribe(cell, token, subscription)
@@ -48,7 +51,12 @@ export function receiveUpdate(cell: Cell, token: number, update: FeedUpdateWire,
   if (update.lost !== true || update.events.length > 0) deliver(cell, subscription, update)
   if (update.lost !== true) return
   if (update.ended === true) subscription.at = ENDED
+  if (update.ended === true) onPublisherStopped(subscription)
   subscribe(cell, token, subscription)
+}
+/** Only a key gets a further actor. A subscription to any other publisher no longer keeps its subscriber awake. */
+export function onPublisherStopped(subscription: SubscriptionWire): void {
+  if (!(subscription.to instanceof RoutedRef)) subscription.isAwaited = false
 }
 function deliver(cell: Cell, subscription: SubscriptionWire, { at, events }: FeedUpdateWire): void {
   const [generation, last] = parseEventId(at)

@@ -3,14 +3,15 @@
 //
 // Invariants:
 // - Both kinds have the publisher's event ids, so a subscription can continue on any thread and in any release.
-// - Except after a loss, a subscription that lacks no event gets no message, and so keeps no key awake.
+// - Except after a loss, a subscription that lacks no event gets no message, which would count as a use of its key.
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { FOLLOW, HEARD } from '../behaviors/built-in.ts'
 import { traitsOf } from '../behaviors/traits.ts'
+import { ActorStopped } from '../errors.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
-import { subscribe } from './actor-subscriptions.ts'
+import { onPublisherStopped, subscribe } from './actor-subscriptions.ts'
 import type { Following } from './following.ts'
 import { type FeedEvent, type History, MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
 import type { FeedThread } from './thread.ts'
@@ -99,8 +100,11 @@ export class Audience {
       for (const member of this.#sharing) this.#update(member, isFirst || events.length === 0 ? undefined : events)
       isFirst = false
     }
+    const onFailure = (error: Error): void => {
+      if (error instanceof ActorStopped) for (const { subscription } of this.#sharing) onPublisherStopped(subscription)
+    }
     const to = publisher.bound(undefined, { deadline: SUBSCRIBE_DEADLINE_MS })
-    this.#shared = this.#core.feeds.follow(to, MAX_RETAINED_EVENTS, pass, () => {})
+    this.#shared = this.#core.feeds.follow(to, MAX_RETAINED_EVENTS, pass, onFailure)
     void this.#shared.begin()
   }
   /** Passes new events on to a subscriber, or by default the retained ones that it lacks. */

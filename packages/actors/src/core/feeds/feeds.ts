@@ -200,16 +200,14 @@ export class ThreadFeeds {
     else sender?.tellUnknown(UNFOLLOW, [this.#listener, token])
   }
   /** Subscribes an actor to another actor's events. Throws if the subscriber has no such handler, or is replicated. */
-  followBy(cell: Cell, hearing: SubscriptionWire): void {
+  followBy(ctx: Context, hearing: SubscriptionWire): void {
+    const cell = ctx[scopeOwner]()
     const recorded = cell.extra?.recorded
     if (recorded !== undefined)
       throw recorded.refused('event.follow', 'each replica would follow; let another actor do that, and tell this one')
     const args = hearing.args.map(arg => cell.core.copyFor(arg, cell))
-    follow(cell, {
-      ...hearing,
-      args,
-      ...(this.#audiences.get(hearing.to.id)?.mustShare(hearing) && { isShared: true }),
-    })
+    const isShared = this.#audiences.get(hearing.to.id)?.mustShare(hearing) === true
+    follow(cell, { ...hearing, args, ...(isShared && { isShared }) }, ctx.turn)
   }
   /** Registers the subscription of a local actor, so that it is renewed periodically. */
   register(cell: Cell, token: number, subscription: SubscriptionWire): void {

@@ -1,8 +1,8 @@
 // Decides whether an actor has work in progress, and stops it only if it has none. Hosts use this to passivate actors.
 //
 // Work is a queued or running message, work under way (core/turns/work/under-way.ts), an awaited reply, a follower, a
-// goroutine, a commit, or any work of a child. Most timers and all watches do not count (standing-work.ts).
-// The timer of a behavior that grants leases does, as the leases would end with the actor.
+// goroutine, a commit, or any work of a child. So are the timers and subscriptions that messages have asked for
+// (standing-work.ts), and the timer of a behavior that grants leases, as the leases would end with the actor.
 //
 // Invariants:
 // - `hasWork` is synchronous. For remote children and askers it uses the last answer, and queries again for the next
@@ -16,7 +16,7 @@ import { UserTimer } from '../turns/self-calls.ts'
 import type { Turn } from '../turns/turn.ts'
 import { threadOf } from './thread.ts'
 import { hasWorkUnderWay } from '../turns/work/under-way.ts'
-import { awaitsTimer, warnOfDropped } from './standing-work.ts'
+import { awaitsTimer, hasRequestedWork, warnOfDropped } from './standing-work.ts'
 import { isStartedGoroutine, startedGoroutines } from './started-goroutines.ts'
 
 export const WAS_IDLE = 'it was idle'
@@ -31,6 +31,7 @@ export function hasWork(cell: Cell, asking?: Turn): boolean {
     childrenWork ||
     hasCalledItself ||
     hasOwnWork(cell, asking) ||
+    hasRequestedWork(cell) ||
     hasWorkUnderWay(cell) ||
     cell.extra?.supervisor?.hasWork === true ||
     Boolean(cell.extra?.pipes?.size)

@@ -1,23 +1,26 @@
-// An actor's timers, watches, subscriptions and children may last for ever, so they end when its key is passivated.
-// This file knows which of them a message has asked for, since `started` will not set those again.
+// An actor's timers, watches, subscriptions and children end when its key is passivated. This file knows which of them
+// a message has asked for, since `started` will not set those again.
 //
 // Invariants:
-// - Only a timer of `ctx.after` that a message has set keeps a key awake, and only within MAX_AWAKE_MS of its time.
+// - A timer or subscription that goes back to a message keeps its key awake. Those of `started` do not.
 // - Work is known by the name of the handler that it calls, and a child by its behavior's. So the record is bounded.
 // - What a timer, a watch or a piped result sets has the origin of that call.
+import { RoutedRef } from '../actors/keyed-ref.ts'
 import { GONE } from '../behaviors/built-in.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import type { Address } from '../actors/address.ts'
+import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { INTERLEAVED_SYSTEM_CALLS, MESSAGES, type WorkOrigin } from '../turns/extra.ts'
 import type { Turn } from '../turns/turn.ts'
 import { managesOwnWork } from '../turns/work/under-way.ts'
 import { threadOf } from './thread.ts'
 
-const MAX_AWAKE_MS = 3_600_000
+/** How long a key that another node serves, or an actor of Troupe's own, stays for a one-shot timer. */
+const MAX_TIMER_WAIT_MS = 3_600_000
 
 /**
- * What moves with an actor: the origins of its work, the timers that keep it awake, its supervised goroutines, and the ms
+ * What moves with an actor: the origins of its work, the timers that messages have set, its supervised goroutines, and the ms
  * of its one-shot timers, for `started` to compare (renewed-work.ts). A node of 0.8.0 ignores the last item.
  */
 export type StandingWorkData = [
@@ -51,9 +54,25 @@ function originOf(cell: Cell, turn: Turn | undefined): WorkOrigin | undefined {
   return handlesMessage(cell, turn) ? 'message' : origins!.get(turn.method.name)
 }
 
-export function awaitsTimer({ core, extra }: Cell): boolean {
-  const horizon = core.platform.now() + MAX_AWAKE_MS
-  return extra?.timers?.values().some(({ isAwaited, due }) => isAwaited && due <= horizon) === true
+/** True if a message has set a one-shot timer that is due before `until`. */
+export function awaitsTimer({ core, extra }: Cell, until = core.platform.now() + MAX_TIMER_WAIT_MS): boolean {
+  return extra?.timers?.values().some(({ isAwaited, repeats, due }) => isAwaited && !repeats && due < until) === true
+}
+
+/** True if the actor has a timer or a subscription that goes back to a message. */
+export function hasRequestedWork(cell: Cell): boolean {
+  const { core, extra } = cell
+  if (extra?.hasRareFields !== true || managesOwnWork(cell)) return false
+  for (const { isAwaited, method } of extra.timers?.values() ?? [])
+    if (isAwaited || extra.origins?.get(core.platform.methods.text(method)) === 'message') return true
+  return extra.subscriptions?.values().some(subscription => awaitsEvents(cell, subscription)) === true
+}
+/** A subscription outlasts its publisher. That of a key goes on with the key's next actor, but any other is over. */
+function awaitsEvents(cell: Cell, { isAwaited, method, to }: SubscriptionWire): boolean {
+  if (!(isAwaited ?? cell.extra!.origins?.get(method) === 'message')) return false
+  if (to instanceof RoutedRef) return true
+  const publisher = cell.core.routes.of(to.address)
+  return publisher.present !== undefined || cell.core.unreachable(publisher) === undefined
 }
 
 /** Warns, once for each behavior and kind, of what ends with a keyed actor that its host stops, or `only` of one kind. */
@@ -62,15 +81,15 @@ export function warnOfDropped(cell: Cell, why: string, only?: 'subscription'): v
   const { origins } = extra
   if (origins === undefined || managesOwnWork(cell)) return
   const { platform, stateChecks } = threadOf(cell)
-  const check = (name: string, what: string, advice = ''): void => {
+  const check = (name: string, what: string): void => {
     if (origins.get(name) !== 'message' || what !== (only ?? what)) return
     const text = `a key of '${layersIn(cell.address.protocol).at(-1)!.name}' has lost its ${what}, as ${why}`
-    stateChecks.warnOnce(cell, `${text}; note it in the state and set it up again in started()${advice}`)
+    stateChecks.warnOnce(cell, `${text}; note it in the state and set it up again in started()`)
   }
-  for (const { method } of extra.timers?.values() ?? [])
-    check(platform.methods.text(method), 'timer', ', or use a reminder of a persistent actor')
+  for (const { method } of extra.timers?.values() ?? []) check(platform.methods.text(method), 'timer')
   for (const { method } of extra.watching?.values() ?? []) check(platform.methods.text(method), 'watch')
-  for (const { method } of extra.subscriptions?.values() ?? []) check(method, 'subscription')
+  for (const subscription of extra.subscriptions?.values() ?? [])
+    if (awaitsEvents(cell, subscription)) check(subscription.method, 'subscription')
   const children = [...extra.children().map(({ address }) => address), ...(extra.remoteChildren?.values() ?? [])]
   for (const label of children.map(childLabel)) check(label, label)
 }

@@ -56,6 +56,8 @@ export interface SubscriptionWire {
   at: string
   /** Set if the subscriber's thread passes the events on (core/feeds/audience.ts). */
   readonly isShared?: true
+  /** True if a message has made it, so that it keeps its key awake. False once its key need not stay for it. */
+  isAwaited?: boolean
 }
 /** An actor's subscriptions to other actors' events, by the number that identifies each to its publisher. */
 export type ActorSubscriptions = Map<number, SubscriptionWire>

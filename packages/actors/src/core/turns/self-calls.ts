@@ -44,7 +44,7 @@ export class UserTimer extends TimerNode implements SelfCall {
   /** The ms that `ctx.after` or `ctx.every` was given. Undefined if those of a one-shot timer have not moved with it. */
   ms: number | undefined
   cancelled = false
-  /** True if the timer keeps its actor from being passivated (core/supervision/standing-work.ts). */
+  /** True if a message has set the timer, so that its actor is not passivated (core/supervision/standing-work.ts). */
   isAwaited = false
   #waiting = false
   constructor(cell: Cell, number: number, method: number, args: unknown[], period: number | undefined) {
