@@ -38,7 +38,8 @@ test.for(HOSTS)('a %s publisher gets a limited number of subscriptions, and two 
   simulate(
     1,
     async sim => {
-      const direct = host.startsWith('replicated') ? 100 : 1_000
+      // The confirmations pass the log of a replicated publisher, too: one for each direct subscription, and a shared one.
+      const direct = host.startsWith('replicated') ? 2 * 100 + 1 : 1_000
       const requests = vi.spyOn(Feed.prototype, 'follow')
       const publisher = await PUBLISHERS[host](sim)
       await publisher.ask.set(0)

@@ -48,7 +48,7 @@ export interface EventKind<Data> {
   emit(ctx: Turn, data: Data): void
   /**
    * In a handler: subscribes this actor to this event of the actor `of`, until this actor ends or restarts. Each event
-   * calls the handler `then` with `args` and the event's data.
+   * calls the handler `then` with `args` and the event's data. The turn ends once the subscription is in force.
    */
   follow(ctx: Turn, of: AnyRef, then: string, ...args: unknown[]): void
   /** Outside of actors: calls the listener with the data of each such event that the actor `of` emits, from now on. */

@@ -240,11 +240,13 @@ class HandlerCall implements AwaitingCall {
     }
     this.#takeReply(asker)
     const answer = this.#copyOf(outcome)
-    commits.after(error => {
+    const { subscribing } = turn
+    const send = (error: TroupeError | undefined): void => {
       if (error !== undefined) fail(error)
       else if ('error' in answer) asker.fail(answer.error)
       else asker.reply(answer.value, address, name)
-    }, reads)
+    }
+    commits.after(subscribing === undefined ? send : error => void subscribing.then(() => send(error)), reads)
   }
   /** Copies the outcome, as later turns may change the objects in it. */
   #copyOf(outcome: Outcome): { readonly value: unknown } | { readonly error: TroupeError } {

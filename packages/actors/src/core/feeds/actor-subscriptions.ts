@@ -11,6 +11,7 @@ import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
 import type { FeedUpdateWire, FollowRequestWire } from './feed.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import { MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
+import { askToConfirm, holdTurn } from './confirmation.ts'
 import { threadOf } from './thread.ts'
 import { renewSubscription } from '../supervision/renewed-work.ts'
 import { handlesMessage, noteOrigin } from '../supervision/standing-work.ts'
@@ -41,8 +42,16 @@ export function follow(cell: Cell, subscription: SubscriptionWire, turn: Turn | 
   if (cell.parent !== undefined && handlesMessage(cell, turn)) subscription.isAwaited = true // only children are passivated
   if (more.as !== undefined) noteOrigin(cell, subscription.method, turn)
   more.touch()
-  threadOf(cell).feeds.register(cell, token, subscription)
+  const audience = threadOf(cell).feeds.register(cell, token, subscription)
   if (!subscription.isShared) subscribe(cell, token, subscription)
+  const confirming = subscription.isShared
+    ? audience.confirmShared(cell, subscription)
+    : askToConfirm(cell, subscription, [selfOf(cell), token, { begin: true, after: 0 }])
+  const confirmed = confirming?.then(({ at, hasStopped }) => {
+    if (hasStopped === true) onPublisherStopped(subscription)
+    if (subscription.isShared && at !== undefined) subscription.at ||= at
+  })
+  if (confirmed !== undefined && turn !== undefined) holdTurn(turn, confirmed)
 }
 
 export function receiveUpdate(cell: Cell, token: number, update: FeedUpdateWire, sender: ActorRef | undefined): void {

@@ -12,6 +12,7 @@ import { ActorStopped } from '../errors.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { onPublisherStopped, subscribe } from './actor-subscriptions.ts'
+import { askToConfirm, type Confirmation } from './confirmation.ts'
 import type { Following } from './following.ts'
 import { type FeedEvent, type History, MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
 import type { FeedThread } from './thread.ts'
@@ -45,6 +46,7 @@ export class Audience {
   #direct: Member[] = []
   #sharing: Member[] = []
   #shared: Following | undefined
+  #confirming: Promise<Confirmation> | undefined
 
   constructor(core: FeedThread) {
     this.#core = core
@@ -58,6 +60,18 @@ export class Audience {
     this.#sharing.push(member)
     if (this.#shared !== undefined) this.#update(member)
     else if (!this.#core.phase.isStoppingAll) this.#share(member.subscription.to)
+  }
+  /**
+   * Asks where a new member's events begin, unless the shared subscription knows that already. The request is that of a
+   * probe, and one serves all who wait.
+   */
+  confirmShared(cell: Cell, subscription: SubscriptionWire): Promise<Confirmation> | undefined {
+    if (this.#shared?.history !== undefined) return undefined
+    return (this.#confirming ??= askToConfirm(cell, subscription, [
+      new ActorRef(cell.address, cell),
+      subscription.to.id,
+      {},
+    ]).finally(() => (this.#confirming = undefined)))
   }
   /** Drops ended subscriptions, and has the others fetch the events that they lack. Returns false if none is left. */
   renew(isAfterLoss: boolean): boolean {

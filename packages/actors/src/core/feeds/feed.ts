@@ -46,6 +46,8 @@ export interface FollowRequestWire {
   readonly checksum?: string
   /** A number for the actor to put into its following updates, which shows that they are newer than this request. */
   readonly echo?: number
+  /** True if a turn of the subscriber waits for the answer (confirmation.ts). A node of 0.8.0 answers in a turn. */
+  readonly isUrgent?: true
 }
 /**
  * An update from a publishing actor to a subscriber: new events and notices. The field names are fixed, as they go to
@@ -129,7 +131,7 @@ const isPoolsOwn = ({ loaded }: Cell, turn: Turn | undefined): boolean =>
  */
 const finalIds = new WeakMap<object, Map<string, string>>()
 
-function firstHistory(ctx: Context, { parent, extra }: Cell): History {
+function firstHistory(ctx: Pick<Context, 'random'>, { parent, extra }: Cell): History {
   const ids = parent?.cell && finalIds.get(parent.cell)
   const finalId = extra?.as && ids?.get(extra.as.id)
   if (finalId === undefined) return new History(newGeneration(ctx.random()))
@@ -167,7 +169,7 @@ export class Feed implements ActorFeed {
     this.history = history
   }
   /** Returns the actor's feed (its recent events and its subscribers), and creates it if there is none. */
-  static of(ctx: Context, cell: Cell): Feed {
+  static of(ctx: Pick<Context, 'random'>, cell: Cell): Feed {
     const extra = cell.ensureExtra()
     if (extra.feed !== undefined) return extra.feed as Feed
     const feed = (extra.feed = new Feed(cell, firstHistory(ctx, cell)))
@@ -361,6 +363,10 @@ export class Feed implements ActorFeed {
     if (echo !== undefined && !isDismissing) follower.echo = echo
     this.#due.add(follower)
     this.#noteUnsaved(follower)
+  }
+  /** Adds an actor ahead of its request, which waits in the mailbox. It gets all events that are committed from now on. */
+  admit(ref: ActorRef, token: number): void {
+    if (!this.#followers.has(keyOf(ref, token))) this.#add(ref, token).lastSent = this.history.last
   }
   unfollow(ref: ActorRef, token: number): void {
     this.#drop(keyOf(ref, token))

@@ -16,6 +16,8 @@ import type { Identity } from '../actors/caller.ts'
 import { Following, type FeedUpdate } from './following.ts'
 import { follow, receiveUpdate, type SubscriptionData, unsubscribeAll } from './actor-subscriptions.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
+import type { Asker } from '../actors/ask.ts'
+import { tryConfirm } from './confirmation.ts'
 import { Audience } from './audience.ts'
 import type { ResumePoint } from './history.ts'
 import { scopeOwner } from '../turns/scope-owner.ts'
@@ -79,6 +81,8 @@ export class ThreadFeeds {
   #cancel: (() => void) | undefined
   #due = Infinity
   #isAfterLoss = false
+  /** The method number of `~follow`, once a behavior is loaded. */
+  followMethod = -1
 
   constructor(core: FeedThread) {
     this.#core = core
@@ -88,6 +92,7 @@ export class ThreadFeeds {
   get methods(): readonly Method[] {
     return (this.#methods ??= Object.entries(handlers).map(([name, handler]) => {
       const id = this.#core.platform.methods.intern(name)
+      if (name === FOLLOW) this.followMethod = id
       return {
         id,
         name,
@@ -103,6 +108,9 @@ export class ThreadFeeds {
   /** Returns the method number of a built-in handler for event subscriptions, or undefined for any other name. */
   methodNamed(name: string): number | undefined {
     return Object.hasOwn(handlers, name) ? this.#core.platform.methods.intern(name) : undefined
+  }
+  tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
+    return tryConfirm(cell, head, asker, argument)
   }
   refOf(cell: Cell): ActorRef {
     return new ActorRef(cell.address, cell)
@@ -210,11 +218,13 @@ export class ThreadFeeds {
     follow(cell, { ...hearing, args, ...(isShared && { isShared }) }, ctx.turn)
   }
   /** Registers the subscription of a local actor, so that it is renewed periodically. */
-  register(cell: Cell, token: number, subscription: SubscriptionWire): void {
+  register(cell: Cell, token: number, subscription: SubscriptionWire): Audience {
     const { id } = subscription.to
     if (!this.#audiences.has(id)) this.#audiences.set(id, new Audience(this.#core))
-    this.#audiences.get(id)!.add({ cell, token, subscription })
+    const audience = this.#audiences.get(id)!
+    audience.add({ cell, token, subscription })
     this.#renewIn(RENEW_INTERVAL_MS)
+    return audience
   }
   /** Cancels an actor's subscriptions to other actors' events, because it has stopped or restarts. */
   stopHearing(cell: Cell): void {

@@ -129,7 +129,11 @@ export class Cell implements LiveActor {
     if (this.status === 'stopped' || this.status === 'stopping' || extra?.stop?.drains === true) {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
-    if (loaded !== undefined && loaded.hasCancellable && (head & ASKED) !== 0) from = this.#tracked(head, from as Asker)
+    if (loaded !== undefined && (head & ASKED) !== 0) {
+      const { feeds } = this.core
+      if (head >> METHOD_SHIFT === feeds.followMethod && feeds.tryConfirm(this, head, from as Asker, argument)) return
+      if (loaded.hasCancellable) from = this.#tracked(head, from as Asker)
+    }
     if (loaded !== undefined && loaded.interleaves && mayInterleave(this, head, argument)) {
       return this.acceptInterleaved(head, from, argument, bytes)
     }

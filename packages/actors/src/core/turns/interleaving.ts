@@ -1,6 +1,6 @@
 // Decides which messages go to an actor's interleaved queue, and so may run during a suspended turn.
 //
-// Invariant: a subscription that begins "from now on" keeps its place in the mailbox, so it gets no events of the
+// Invariant: a program's subscription that begins "from now on" keeps its place in the mailbox, so it gets no events of the
 // messages that were sent before it.
 import { FOLLOW } from '../behaviors/built-in.ts'
 import type { Parcel } from '../frames/frame.ts'

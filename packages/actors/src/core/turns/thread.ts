@@ -37,6 +37,11 @@ export interface TurnThread extends ActorThread {
   readonly nodes: ActorThread['nodes'] & {
     readonly everywhere: readonly number[]
   }
+  readonly feeds: ActorThread['feeds'] & {
+    readonly followMethod: number
+    /** Returns true if it has answered an ask to `followMethod`, which then needs no turn. */
+    tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean
+  }
   readonly directory: Directory
   readonly lifecycle: Lifecycle
   readonly deadLetters: DeadLetters

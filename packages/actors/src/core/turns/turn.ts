@@ -73,6 +73,8 @@ export class Turn extends TimerNode implements TakenMessage {
   onLateEnd: ((now: number) => void) | undefined = undefined
   /** Set once a goroutine's body or a cancellable turn has called `ctx.shield`. */
   shields: Shields | undefined = undefined
+  /** Set while the turn must not end, as a subscription that it has made is not in force yet (core/feeds/confirmation.ts). */
+  subscribing: Promise<void> | undefined = undefined
   #chain: Chain | undefined = undefined
 
   get asker(): Asker | undefined {
@@ -121,6 +123,7 @@ export class Turn extends TimerNode implements TakenMessage {
     this.hasPiped = false
     this.onLateEnd = undefined
     this.shields = undefined
+    this.subscribing = undefined
     this.#chain = undefined
     this.ended = true
   }

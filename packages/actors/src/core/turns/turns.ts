@@ -306,8 +306,8 @@ function afterShields(turn: Turn, end: typeof settle, outcome: unknown): void {
 
 function settle(cell: Cell, turn: Turn, value: unknown): void {
   if (turn.ended) return
-  const storing = cell.extra?.feed?.store(turn)
-  if (storing !== undefined) return holdFor(cell, turn, storing, () => value)
+  const pending = turn.subscribing ?? cell.extra?.feed?.store(turn)
+  if (pending !== undefined) return holdFor(cell, turn, pending, () => value)
   const { after } = turn
   close(cell, turn)
   if (after === undefined) {
@@ -319,15 +319,16 @@ function settle(cell: Cell, turn: Turn, value: unknown): void {
   after(undefined, value)
 }
 
-/** Keeps a turn open, without a time limit, until its durable events are stored. */
-function holdFor(cell: Cell, turn: Turn, storing: Promise<unknown>, end: () => unknown): void {
-  hold(cell, turn, storing.then(end), Infinity)
+/** Keeps a turn open, without a time limit, until its subscriptions are in force, or its durable events are stored. */
+function holdFor(cell: Cell, turn: Turn, pending: Promise<unknown>, end: () => unknown): void {
+  hold(cell, turn, pending.then(end), Infinity)
 }
 
 /** Completes a successful turn. The reply is sent only after its events are stored and its checkpoint is made. */
 function finish(cell: Cell, turn: Turn, value: unknown): void {
   const { extra } = cell
   if (turn.nested !== undefined) endNestedAsks(turn)
+  if (turn.subscribing !== undefined) return holdFor(cell, turn, turn.subscribing, () => value)
   if (extra !== undefined && (extra.checkpoint !== undefined || extra.feed !== undefined)) {
     const storing = extra.feed?.store(turn)
     if (storing !== undefined) return holdFor(cell, turn, storing, () => value)
@@ -361,9 +362,9 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   if (timedOut) turn.context?.cancellation?.cancel(true)
   const cancelled = turn.context?.cancellation?.reason
   const failed = after !== undefined || (!timedOut && !isShed && cancelled === undefined && !(error instanceof Refusal))
-  const storing = failed ? undefined : extra?.feed?.store(turn)
-  if (storing !== undefined) {
-    return holdFor(cell, turn, storing, () => {
+  const pending = failed ? undefined : (turn.subscribing ?? extra?.feed?.store(turn))
+  if (pending !== undefined) {
+    return holdFor(cell, turn, pending, () => {
       throw error
     })
   }

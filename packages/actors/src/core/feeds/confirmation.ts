@@ -1,0 +1,82 @@
+// Puts an actor's subscription in force before the turn that has made it ends: the turn waits until the publisher's
+// thread has confirmed it.
+//
+// Invariants:
+// - The confirmation waits for no turn of the publisher, whose open turn or `started` hook may be waiting for the subscriber.
+// - It is sent beside the request that subscribes, which passes the mailbox and does not expire. So a turn can stop
+//   waiting for a publisher that is out of reach, and the subscription still begins later.
+import { ActorRef } from '../actors/ref.ts'
+import type { Asker } from '../actors/ask.ts'
+import { FOLLOW } from '../behaviors/built-in.ts'
+import { layersIn } from '../behaviors/traits.ts'
+import { free } from '../buffers.ts'
+import { ActorStopped, Expired } from '../errors.ts'
+import type { Parcel } from '../frames/frame.ts'
+import { PARCEL } from '../frames/message.ts'
+import type { SubscriptionWire } from '../turns/actor-feed.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { Status } from '../turns/status.ts'
+import type { Turn } from '../turns/turn.ts'
+import { Feed, type FollowRequestWire } from './feed.ts'
+
+/** The part of `askDeadline` for which a turn waits for a publisher. The rest is left for the turn's own reply. */
+const WAIT_SHARE = 0.5
+/** In any other status the actor's feed may not be its real one, so the request goes through the mailbox. */
+const HAS_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
+
+type FollowArguments = readonly [follower: ActorRef, token: number | string, request: FollowRequestWire]
+
+/** What a publisher's thread has answered. `at` is its latest event id, unless a turn has handled the request. */
+export interface Confirmation {
+  readonly at?: string | undefined
+  readonly hasStopped?: boolean
+}
+
+/** Asks the publisher of a subscription to confirm a request. Never rejects. */
+export function askToConfirm(
+  cell: Cell,
+  { to, name }: SubscriptionWire,
+  [follower, token, request]: FollowArguments,
+): Promise<Confirmation> {
+  const { core, address } = cell
+  const deadline = core.limits.askDeadline * WAIT_SHARE
+  // The ask has no owner, so that neither a commit nor the deadline of the turn's own ask concerns it.
+  const asked = to.bound(undefined, { deadline }).askUnknown(FOLLOW, [follower, token, { ...request, isUrgent: true }])
+  return asked.then(
+    at => ({ at: typeof at === 'string' ? at : undefined }),
+    (error: unknown) => {
+      if (error instanceof Expired) {
+        const what = `an actor of '${layersIn(address.protocol).at(-1)!.name}' may miss the first events '${name}'`
+        core.stateChecks.warnOnce(cell, `${what}, as their publisher was not reached within ${deadline} ms`)
+      }
+      return { hasStopped: error instanceof ActorStopped }
+    },
+  )
+}
+
+/** Keeps a turn from ending before `confirmed` has resolved. */
+export function holdTurn(turn: Turn, confirmed: Promise<unknown>): void {
+  const all = Promise.all([turn.subscribing, confirmed]).then(() => {
+    if (turn.subscribing === all) turn.subscribing = undefined
+  })
+  turn.subscribing = all
+}
+
+/** Answers an urgent `~follow` as it arrives at the publisher. Returns false if it must wait for a turn. */
+export function tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
+  if (!HAS_OWN_FEED.includes(cell.status)) return false
+  const parcel = (head & PARCEL) === 0 ? undefined : (argument as Parcel)
+  let args: FollowArguments
+  try {
+    args = (parcel ? cell.core.platform.codec.decode(parcel.bytes, parcel.start, parcel.end, cell) : argument) as never
+    if (args[2].isUrgent !== true || !(args[0] instanceof ActorRef)) return false
+  } catch {
+    return false // Its turn reports it as unreadable.
+  }
+  if (parcel?.ownsBytes === true) free(parcel.bytes)
+  const feed = Feed.of(cell.core.platform, cell)
+  if (args[2].begin === true) feed.admit(args[0], args[1] as number)
+  asker.begin()
+  asker.reply(feed.history.id, cell.address, FOLLOW)
+  return true
+}
