@@ -28,7 +28,7 @@ test.each<[object, string]>([
 test.each<[object, string]>([
   [{ undo: 'refund' }, 'undo'],
   [{ attempts: 0 }, 'attempts'],
-  [{ backoff: { first: -1 } }, 'backoff.first'],
+  [{ backoff: { first: -1 } }, 'backoff: first'],
   [{ deadline: 0 }, 'deadline'],
   [{ limit: {} }, 'limit needs'],
 ])('a step with %j', async (options, message) => {
