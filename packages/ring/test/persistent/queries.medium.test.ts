@@ -133,7 +133,7 @@ describe('a query', () => {
       const refused: [object, string][] = [
         [{ customer: 'ann' }, "there is no option 'customer'"],
         [{ orderBy: 'price' }, "no field 'price'"],
-        [{ orderBy: ['total'] }, 'cannot name a field'],
+        [{ orderBy: ['total'] }, 'it must be a string'],
         [{ where: 'total' }, 'where must be an object'],
         [{ where: Object.fromEntries('abcdefghijklmnopq'.split('').map(name => [name, 1])) }, 'up to 16'],
         [{ where: { customer: undefined } }, 'where.customer is undefined'],
