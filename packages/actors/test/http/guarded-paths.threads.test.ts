@@ -407,11 +407,14 @@ describe('the copy of a request', () => {
     expect(await inStream(port, '/api/notes/x/read', {})).toContain('"retryAfter":42')
   })
 
-  test("is not needed for a key in a framework's test request, but a door's other spelling is redirected", async () => {
+  test("is not needed for a key in a framework's test request, but a needless escape is redirected", async () => {
     const { api } = await createApi({ base: '/api' })
     const app = hono().all('/api/*', c => api.fetch(c.req.raw, c.env))
     const fastify = Fastify().all('/api/*', (request, reply) => api.node(request.raw, reply.hijack().raw))
-    for (const [url, status] of Object.entries({ '/api/notes/order:17/read': 200, '/api/%6Eotes/x/read': 308 }))
+    const needless = ['/api/%6Eotes/x/read', '/api/notes/%78/read', '/api/notes/x/%72ead'].map(
+      url => [url, 308] as const,
+    )
+    for (const [url, status] of [['/api/notes/order:17/read', 200] as const, ...needless])
       expect([(await app.request(url)).status, (await fastify.inject({ url })).statusCode]).toEqual([status, status])
   })
 

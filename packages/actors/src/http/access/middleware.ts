@@ -20,6 +20,7 @@ import { copiesToHandler, copiesToServer, originalHeadersOf, type SendCopy } fro
 import {
   canonicalPath,
   mountPathOf,
+  NEEDLESS_ESCAPE,
   pathOfUrl,
   queryOfUrl,
   segmentsOf,
@@ -115,10 +116,11 @@ export class MiddlewareChecks {
     const route = this.#routeOf(incoming, path)
     if (route === 'own') return undefined
     if (route === 'unknown') {
-      // a test may spell a key as it likes. A door stays guarded, as serverless adapters make up their requests too
+      // a test may leave a key unescaped. Other spellings are redirected, as serverless adapters make up their requests too
       const url = urlOf(incoming)
       const door = `${mountPathOf(url, path, this.#deps.base)}/${canonical.split('/', 1)[0]!}/`
-      if (url.startsWith(door) && (isInjected(incoming) || !isFromNetwork(incoming))) return undefined
+      const isOrdinary = url.startsWith(door) && !NEEDLESS_ESCAPE.test(path)
+      if (isOrdinary && (isInjected(incoming) || !isFromNetwork(incoming))) return undefined
     } else {
       const passed = await within(RESPELLED_TIMEOUT_MS, this.#pass(route, { method: incoming.method, path: canonical }))
       if (passed !== undefined) return void (incoming.passed = passed.incoming)
