@@ -172,6 +172,27 @@ test('a turn ends although its publisher is out of reach, and the subscription b
     { nodes: 3, threads: 0 },
   ))
 
+test('the waits for publishers that are out of reach do not add up, and turns wait again afterwards', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const a = cluster.system('a')
+      logsOf(a)
+      const subscriber = await a.spawn(peer, undefined, { on: thread(0) })
+      const publishers = await Promise.all([1, 2, 3].map(() => open(a, 'plain', 'publisher')))
+      cluster.cut('a', 'b')
+      await Promise.all([...publishers.map(publisher => subscriber.ask.follow(publisher)), subscriber.ask.heard()])
+      cluster.mend('a', 'b')
+      await a.sleep(10_000)
+      const start = a.now()
+      cluster.cut('a', 'b')
+      await subscriber.ask.follow(publishers[0]!)
+      cluster.mend('a', 'b')
+      expect(a.now() - start).toBeGreaterThan(2_000)
+    },
+    { nodes: 3, threads: 0 },
+  ))
+
 test('a publisher that has stopped neither delays nor fails the turn', () =>
   simulate(1, async sim => {
     const logs = logsOf(sim)

@@ -11,7 +11,7 @@ import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
 import type { FeedUpdateWire, FollowRequestWire } from './feed.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import { MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
-import { askToConfirm, holdTurn } from './confirmation.ts'
+import { askToConfirm, holdTurn, suspendWaits } from './confirmation.ts'
 import { threadOf } from './thread.ts'
 import { renewSubscription } from '../supervision/renewed-work.ts'
 import { handlesMessage, noteOrigin } from '../supervision/standing-work.ts'
@@ -47,11 +47,12 @@ export function follow(cell: Cell, subscription: SubscriptionWire, turn: Turn | 
   const confirming = subscription.isShared
     ? audience.confirmShared(cell, subscription)
     : askToConfirm(cell, subscription, [selfOf(cell), token, { begin: true, after: 0 }])
-  const confirmed = confirming?.then(({ at, hasStopped }) => {
+  const confirmed = confirming?.then(({ at, hasStopped, hasExpired }) => {
+    if (hasExpired === true) suspendWaits(cell)
     if (hasStopped === true) onPublisherStopped(subscription)
     if (subscription.isShared && at !== undefined) subscription.at ||= at
   })
-  if (confirmed !== undefined && turn !== undefined) holdTurn(turn, confirmed)
+  if (confirmed !== undefined && turn !== undefined) holdTurn(cell, turn, confirmed)
 }
 
 export function receiveUpdate(cell: Cell, token: number, update: FeedUpdateWire, sender: ActorRef | undefined): void {

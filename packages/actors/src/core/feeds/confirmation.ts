@@ -30,6 +30,7 @@ type FollowArguments = readonly [follower: ActorRef, token: number | string, req
 export interface Confirmation {
   readonly at?: string | undefined
   readonly hasStopped?: boolean
+  readonly hasExpired?: boolean
 }
 
 /** Asks the publisher of a subscription to confirm a request. Never rejects. */
@@ -49,13 +50,22 @@ export function askToConfirm(
         const what = `an actor of '${layersIn(address.protocol).at(-1)!.name}' may miss the first events '${name}'`
         core.stateChecks.warnOnce(cell, `${what}, as their publisher was not reached within ${deadline} ms`)
       }
-      return { hasStopped: error instanceof ActorStopped }
+      return { hasStopped: error instanceof ActorStopped, hasExpired: error instanceof Expired }
     },
   )
 }
 
-/** Keeps a turn from ending before `confirmed` has resolved. */
-export function holdTurn(turn: Turn, confirmed: Promise<unknown>): void {
+/** By subscriber: the time until which its turns wait for no publisher. */
+const waitsResumeAt = new WeakMap<Cell, number>()
+
+/** Called when a confirmation has expired. Further waits would add up, and let the asks in the subscriber's mailbox expire. */
+export function suspendWaits(cell: Cell): void {
+  waitsResumeAt.set(cell, cell.core.platform.now() + cell.core.limits.askDeadline)
+}
+
+/** Keeps a turn from ending before `confirmed` has resolved, unless the actor's waits are suspended. */
+export function holdTurn(cell: Cell, turn: Turn, confirmed: Promise<unknown>): void {
+  if (cell.core.platform.now() < (waitsResumeAt.get(cell) ?? -Infinity)) return
   const all = Promise.all([turn.subscribing, confirmed]).then(() => {
     if (turn.subscribing === all) turn.subscribing = undefined
   })
