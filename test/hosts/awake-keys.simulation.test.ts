@@ -2,11 +2,12 @@
 import { node } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
-import { sharded } from '@troupe/ring'
+import { available, sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { bank, meter, type MeterInit, savedMeter } from '../fixtures/meters.ts'
+import { bank, mergingTicker, meter, type MeterInit, savedMeter } from '../fixtures/meters.ts'
 
 const HOSTS = { plain: meter, checkpoint: savedMeter, persistent: persistent(meter) }
+const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
 
 /** `logs` gets 'asleep' for each key that has been stopped, and any warning. */
 async function open(system: Simulation, host: keyof typeof HOSTS, init: MeterInit, idle = 2_500) {
@@ -34,16 +35,18 @@ describe.for(Object.keys(HOSTS) as (keyof typeof HOSTS)[])('%s', host => {
     }),
   )
 
-  test.for(['every', 'a chain of after', 'follow'] as const)('a key sleeps although started sets %j', plan =>
-    simulate(1, async sim => {
-      const { group, logs } = await open(sim, host, {
-        plan,
-        bank: (await sim.spawn(sharded(bank, { shards: 1 }))).at('main'),
-      })
-      await group.at('k').ask.count('')
-      await sim.sleep(8_000)
-      expect(logs).toEqual(['asleep'])
-    }),
+  test.for(['every', 'a chain of after', 'follow', 'a child that is told to tick'] as const)(
+    'a key sleeps although started sets %j',
+    plan =>
+      simulate(1, async sim => {
+        const { group, logs } = await open(sim, host, {
+          plan,
+          bank: (await sim.spawn(sharded(bank, { shards: 1 }))).at('main'),
+        })
+        await group.at('k').ask.count('')
+        await sim.sleep(8_000)
+        expect(logs).toEqual(['asleep'])
+      }),
   )
 })
 
@@ -104,4 +107,36 @@ test.for(['has stopped', 'is lost with its node'])('a key sleeps without a warni
     },
     { nodes: 3, threads: 0 },
   ),
+)
+
+test.for([
+  ['every', {}],
+  ['chain', {}],
+  ['distant', {}],
+  ['every', { merged: 'look' }],
+  ['every', { copies: Infinity }],
+] as const)(
+  'with the timer %j and options %j, an available key sleeps only where its calls no longer go',
+  ([timer, options]) =>
+    simulateNodes(
+      1,
+      async cluster => {
+        const tickers = sharded(available(mergingTicker, { durable: false, ...options }), { idle: 2_500, shards: 8 })
+        const a = cluster.system('a')
+        const logs: string[] = []
+        a.on('log', ({ text }) => void logs.push(text))
+        const keysThat = (what: string): string[] => KEYS.filter(key => logs.includes(`${key} ${what}`))
+        const group = await a.spawn(tickers)
+        await Promise.all(KEYS.map(key => group.at(key).ask[timer]()))
+        await cluster.join('b')
+        await cluster.system('b').spawn(tickers)
+        await a.sleep(10_000)
+        await Promise.all(KEYS.map(key => group.at(key).ask.wake()))
+        const takenOver = KEYS.filter(key => !keysThat('called').includes(key))
+        expect(takenOver.length).toBeGreaterThan(0)
+        expect(keysThat('called')).not.toEqual([])
+        expect(keysThat('asleep')).toEqual(takenOver)
+      },
+      { nodes: 1, threads: 0 },
+    ),
 )

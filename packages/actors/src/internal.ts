@@ -56,6 +56,7 @@ export {
   FLUSH,
   isWorking,
   PASSIVATE_IF_IDLE,
+  setServedElsewhere,
   stopAsIdle,
   stopIfIdle,
   stopIfRenewable,

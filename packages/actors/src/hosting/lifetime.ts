@@ -8,7 +8,7 @@ import type { Context } from '../core/context/context.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { hasOnlyStartedWork, hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
-import { warnOfDropped } from '../core/supervision/standing-work.ts'
+import { servedElsewhere, warnOfDropped } from '../core/supervision/standing-work.ts'
 import { cutContext } from '../core/supervision/cuts.ts'
 import { startedGoroutines } from '../core/supervision/started-goroutines.ts'
 import type { Cell } from '../core/turns/cell.ts'
@@ -32,6 +32,15 @@ export function isWorking(ctx: Sends, ref?: AnyRef): boolean {
 export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
   const { core, cell } = receiver(ctx)
   return core.calls.stopIfIdle((ref as unknown as ActorRef).address, cell)
+}
+
+/** Records whether the calls for a key go to another node. If so, its actor here can be idle although it has timers. */
+export function setServedElsewhere(ctx: Sends, ref: AnyRef, isElsewhere: boolean): void {
+  const { core } = receiver(ctx)
+  const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
+  if (cell === undefined) return
+  if (isElsewhere) servedElsewhere.add(cell)
+  else servedElsewhere.delete(cell)
 }
 
 /** The actors that `stopIfRenewable` is about to stop. */

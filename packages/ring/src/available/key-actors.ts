@@ -12,6 +12,7 @@ import {
   keyGate,
   type LastingScope,
   refreshLiveAnswers,
+  setServedElsewhere,
   stopIfIdle,
   stopIfRenewable,
 } from '@troupe/actors/internal'
@@ -176,11 +177,12 @@ export class KeyActors {
     }
     return keys
   }
-  endIdle(): void {
-    const { idle } = this.#settings
+  endIdle(isServedElsewhere: (shard: number) => boolean): void {
+    const { idle, shards } = this.#settings
     if (idle === Infinity) return
     const now = clock(this.#scope)
-    for (const actor of this.#actors.values()) {
+    for (const [key, actor] of this.#actors) {
+      setServedElsewhere(this.#scope, actor.ref, isServedElsewhere(slotOf(key, shards)))
       if (isWorking(this.#scope, actor.ref)) actor.usedAt = now
       else if (now - actor.usedAt > idle) void stopIfIdle(this.#scope, actor.ref).catch(() => {})
     }

@@ -463,7 +463,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       this.#store.forget(shard)
     }
     if (!this.isPaused) {
-      this.actors.endIdle()
+      this.actors.endIdle(shard => this.router.isServedElsewhere(shard))
       this.router.handOverGoroutines()
       this.router.reportServed()
     }

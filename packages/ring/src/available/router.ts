@@ -173,11 +173,14 @@ export class Router {
     for (const key of this.#actors.endDisplaced(displaced))
       this.#host.hostAt(this.#routes.get(slotOf(key, shards))!)!.tell.run(MAX_HOPS, key, FLUSH)
   }
+  /** True if this node passes the shard's messages on to another. */
+  isServedElsewhere(shard: number): boolean {
+    const to = this.#routes.get(shard)
+    return to !== undefined && to !== this.#host.node && this.#host.hostAt(to) !== undefined
+  }
   #isDisplaced(shard: number): boolean {
-    if (this.#actors.countIn(shard) === 0) return false
+    if (this.#actors.countIn(shard) === 0 || !this.isServedElsewhere(shard)) return false
     const { node, settings } = this.#host
-    const to = this.#routes.get(shard) ?? node
-    if (to === node || this.#host.hostAt(to) === undefined) return false
     // `merged` and local reads run on every owner
     if (settings.merged === undefined && settings.copies !== Infinity) return true
     const { nodes, owners } = this.#host.reach(shard)

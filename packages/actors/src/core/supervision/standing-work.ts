@@ -16,7 +16,7 @@ import type { Turn } from '../turns/turn.ts'
 import { managesOwnWork } from '../turns/work/under-way.ts'
 import { threadOf } from './thread.ts'
 
-/** How long a key that another node serves, or an actor of Troupe's own, stays for a one-shot timer. */
+/** How long a key that another node serves, a key's child, or an actor of Troupe's own, stays for a one-shot timer. */
 const MAX_TIMER_WAIT_MS = 3_600_000
 
 /**
@@ -59,10 +59,17 @@ export function awaitsTimer({ core, extra }: Cell, until = core.platform.now() +
   return extra?.timers?.values().some(({ isAwaited, repeats, due }) => isAwaited && !repeats && due < until) === true
 }
 
-/** True if the actor has a timer or a subscription that goes back to a message. */
+/** The actors of keys whose calls go to another node. No call could cancel their timers, so those must not keep them. */
+export const servedElsewhere = new WeakSet<Cell>()
+
+/**
+ * True if the actor is a key, and has a timer or a subscription that goes back to a message. Those of a child do not count,
+ * as its message may be from the key's `started`.
+ */
 export function hasRequestedWork(cell: Cell): boolean {
   const { core, extra } = cell
-  if (extra?.hasRareFields !== true || managesOwnWork(cell)) return false
+  if (extra?.hasRareFields !== true || extra.as === undefined) return false
+  if (managesOwnWork(cell) || servedElsewhere.has(cell)) return false
   for (const { isAwaited, method } of extra.timers?.values() ?? [])
     if (isAwaited || extra.origins?.get(core.platform.methods.text(method)) === 'message') return true
   return extra.subscriptions?.values().some(subscription => awaitsEvents(cell, subscription)) === true
