@@ -26,6 +26,7 @@ const TIMERS = {
   'only the first handle kept': 1,
   'cancel, then set': 1,
   'set, then cancel': 1,
+  'set, cancel that, set, then cancel the old one': 1,
   'set after an await': 1,
   'a chain of after': 1,
   'a channel and a ref as arguments': 1,

@@ -104,6 +104,7 @@ export function survivesCancel(cell: Cell, timer: UserTimer, handle: TimerHandle
   const renewal = run?.renewed.get(timer.number)
   if (renewal === undefined || renewal.handle === handle) {
     run?.cancelled.add(timer)
+    run?.renewed.delete(timer.number) // or a cancel through the earlier handle would restart it
     return false
   }
   if (!renewal.isRestarted) timer.restart()
