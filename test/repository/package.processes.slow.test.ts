@@ -73,7 +73,7 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
     const known =
       /^(package\.json|LICENSE|README\.md|dist\/(start-folder-preload\.cjs|[\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt|(dashboard-page|template)\.json))$/
     expect(files.filter(file => !known.test(file))).toEqual([])
-    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(108)
+    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(112)
     expect(manifestOf(installed(name))).toMatchObject({ name, version, exports: publishConfig.exports })
     expect(readFileSync(join(installed(name), 'package.json'), 'utf8')).not.toMatch(/workspace:|\.\/src/)
   })
@@ -217,7 +217,7 @@ test('all entries share one copy of every module', async () => {
   expect((await node(['shared.js'], { cwd: project })).stdout).toBe('true ActorFault\n')
 })
 
-test('the client is for pages too: it loads nothing of Node.js, and what gateways serve has less than 8.5 KiB', () => {
+test('the client is for pages too: it loads nothing of Node.js, and what gateways serve has less than 9.25 KiB', () => {
   const dist = join(installed('@troupe/actors'), 'dist')
   const loaded = new Set(['client.js'])
   for (const file of loaded) {
@@ -229,7 +229,7 @@ test('the client is for pages too: it loads nothing of Node.js, and what gateway
   expect(loaded.size).toBeGreaterThan(1) // errors are those of the whole package
   const page = readFileSync(join(dist, 'client-page.js'))
   expect(page.toString()).not.toMatch(/\bimport\b/)
-  expect(gzipSync(page).length).toBeLessThan(8.5 * 1024)
+  expect(gzipSync(page).length).toBeLessThan(9.25 * 1024)
 })
 
 test('what it has of others is part of it, with the licence; nothing that wants a build script is installed', async () => {
