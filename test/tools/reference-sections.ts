@@ -8,6 +8,8 @@ export interface Section {
   readonly text?: string
   readonly whole?: readonly string[]
   readonly rows?: readonly string[]
+  /** Types that get only their names on the page, as another page describes them. */
+  readonly listed?: readonly string[]
 }
 export interface Entry {
   /** What follows `@troupe/` in an import. */
@@ -502,6 +504,16 @@ const inspection: Entry = {
         'LogOptions',
         'LogLine',
       ],
+    },
+    {
+      title: 'Results of views and actions',
+      text: 'docs/reference/inspector.md says what each view and action returns. These are the types:',
+      listed: `About ActorDetail ActorLabel ActorRow ActorTarget ActorView ActorsView BehaviorRow BehaviorsView
+        CanStopView Done GroupRow GroupsView HandlerRow KeyRow KeyTarget KeysView LinkRow Load LockRequestRow
+        LockRow LocksView MessageRow MessagesView MoveRow MoveView NodeRow NodesView Problem ProblemKind
+        ProblemsView ProfileView ReaderRow ReadersView ReplicaRow ReplicaSafety ReplicasMoved ReplicasView
+        ReplicatedKeysView RunDetail RunRow RunView RunsView ShardRow ShardedGroupRow ShardsView StepRow
+        StoredGroupRow StoredKey StoredView Subject ThreadRow Traffic Unanswered ValueText View WaitsView`.split(/\s+/),
     },
   ],
 }

@@ -134,6 +134,7 @@ function written(entry: Source, section: Section, listed: Listed[]): string {
         rows.map(([name, , what]) => [name!, what!]),
       ),
     )
+  if (section.listed !== undefined) parts.push(wrapped(section.listed.map(code).join(', ')))
   return parts.join('\n\n')
 }
 
@@ -145,7 +146,9 @@ const anchor = (title: string) =>
     .replaceAll(' ', '-')
 
 function checkSections({ of, sections }: Entry): void {
-  const names = sections.flatMap(({ whole = [], rows = [] }) => [...whole, ...rows]).filter(name => !name.includes('#'))
+  const names = sections
+    .flatMap(({ whole = [], rows = [], listed = [] }) => [...whole, ...rows, ...listed])
+    .filter(name => !name.includes('#'))
   const exported = exportsOf(of)
   for (const name of exported.filter(one => !names.includes(one)))
     throw new Error(`@troupe/${of} exports ${name}: give it a place in test/tools/reference-sections.ts`)
