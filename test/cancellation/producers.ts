@@ -31,6 +31,7 @@ export const agent = behavior(import.meta, {
       throw new Error('crash')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 
 export const reader = goroutine(import.meta, 'reader', (_ctx, values: Receiver<number>) => read(values))

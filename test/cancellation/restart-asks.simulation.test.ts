@@ -31,6 +31,7 @@ const store = behavior(import.meta, {
       throw new Error('on purpose')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 
 test.for(PLACES.flatMap(place => [[place, 'job'] as const, [place, 'service'] as const]))(

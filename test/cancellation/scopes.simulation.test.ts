@@ -356,6 +356,7 @@ const mirrors = behavior(import.meta, {
     },
   },
   options: { load: { cancellable: true, interleave: true } },
+  supervision: { onFault: 'restart' },
 })
 let fastestDownload: Promise<unknown> | undefined
 

@@ -226,6 +226,7 @@ const client = behavior(import.meta, {
     replaced: { cancellable: true },
     broken: { cancellable: true },
   },
+  supervision: { onFault: 'restart' },
 })
 
 test('a handler that throws without a cancellation is restarted', () =>

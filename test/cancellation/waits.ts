@@ -77,6 +77,7 @@ export const handling = behavior(import.meta, {
     ended(_ctx, _result: void) {},
   },
   options: { limited: { deadline: 500 } },
+  supervision: { max: 5 }, // restarts, unless it is persistent
 })
 export const following = behavior(import.meta, {
   name: 'following',

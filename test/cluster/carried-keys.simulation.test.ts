@@ -32,6 +32,7 @@ const page = behavior(import.meta, {
     fail: () => Promise.reject(new Error('a bug')),
     read: ctx => ctx.state,
   },
+  supervision: { onFault: 'restart' },
 })
 const friend = behavior(import.meta, {
   name: 'friend',

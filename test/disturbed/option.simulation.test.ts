@@ -36,6 +36,7 @@ const forgetful = behavior(import.meta, {
       throw new Error('no such thing')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 const consume = goroutine(import.meta, 'consume', async (ctx, jobs: Receiver<number>) => {
   for (;;) await jobs.receive({ signal: ctx.signal })

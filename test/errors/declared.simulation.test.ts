@@ -120,5 +120,5 @@ test('a simulation prints a fault only if no caller and no listener has seen it'
   expect(printed).not.toHaveBeenCalled()
 
   await simulate(7, tell)
-  expect(printed.mock.calls.join('\n')).toMatch(/seed 7[^]*no such size[^]*state in memory was reset.*declareRefusals/)
+  expect(printed.mock.calls.join('\n')).toMatch(/seed 7[^]*\(resume\)[^]*no such size/)
 })

@@ -18,6 +18,7 @@ const note = behavior(import.meta, {
       throw new Error('restart')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 /** Puts its option before each reply. A restart makes its state from the option again. */
 const labelled = wrapper(import.meta, {

@@ -41,6 +41,7 @@ export const holder = behavior(import.meta, {
     },
     give: ctx => ctx.state.lock,
   },
+  supervision: { onFault: 'restart' },
 })
 export const saved = behavior(import.meta, { name: 'saved holder', checkpoint: 'turn', ...definition })
 export const leader = behavior(import.meta, {

@@ -39,6 +39,7 @@ const owner = behavior(import.meta, {
       ctx.stop()
     },
   },
+  supervision: { onFault: 'restart' },
 })
 
 const CASES = ['restart', 'stop'].flatMap(how =>

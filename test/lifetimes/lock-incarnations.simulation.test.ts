@@ -44,6 +44,7 @@ const leader = behavior(import.meta, {
     worked() {},
     fail: () => Promise.reject(new Error('a bug')),
   },
+  supervision: { onFault: 'restart' },
 })
 const account = behavior(import.meta, {
   name: 'account',

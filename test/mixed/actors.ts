@@ -18,4 +18,5 @@ export const tally = behavior(import.meta, {
     key: ctx => ctx.key,
   },
   options: { read: { readonly: true } },
+  supervision: { max: 5 }, // restarts, unless it is persistent
 })

@@ -47,6 +47,7 @@ const subject = behavior(import.meta, {
     results: ctx => ctx.state.results,
   },
   options: { limited: { deadline: 500 } },
+  supervision: { max: 5 }, // restarts, unless it is persistent
 })
 const holding = goroutine(import.meta, 'holding', async (_ctx, code: number, locks: Ref<LockServer>) =>
   codes[code]!(undefined as never, undefined as never, locks),

@@ -111,6 +111,7 @@ const host = behavior(import.meta, {
     },
   },
   options: { interleaves: { interleave: true }, follows: { cancellable: true } },
+  supervision: { onFault: 'restart' },
 })
 
 /** Starts a group, and returns a function that stops its starter. */

@@ -41,6 +41,7 @@ const parts = {
   state: (): Ctx['state'] => ({ tasks: [] }),
   started: (ctx: Ctx, why: string) => void onStarted(ctx, why),
   handlers: { call: (ctx: Ctx) => onCall(ctx), node: (ctx: Ctx) => sites(ctx)[0]!.name },
+  supervision: { max: 5 }, // restarts, unless it is persistent
 }
 const owner = behavior(import.meta, { name: 'owner', ...parts, stopping: () => void onStopping?.() })
 const saved = behavior(import.meta, { name: 'saved', ...parts, checkpoint: 'turn' })

@@ -186,6 +186,7 @@ describe('a stop', () => {
             throw new Error('fails')
           },
         },
+        supervision: { onFault: 'restart' },
       })
       const never = sim.channel<number>()
       const ref = await sim.spawn(patient)

@@ -16,6 +16,7 @@ const counter = behavior(import.meta, {
       throw new Error('boom')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 const adder = behavior(import.meta, {
   name: 'adder',

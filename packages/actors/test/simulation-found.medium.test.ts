@@ -115,6 +115,7 @@ test('an actor that is stopped while its last life ends runs its stopping hook o
           throw new Error('boom')
         },
       },
+      supervision: { onFault: 'restart' },
     })
     const ref = await sim.spawn(slow)
     await ref.ask.boom().catch(() => {})
@@ -248,6 +249,7 @@ test('an actor whose state is undefined is told of its end like any other', () =
           throw new Error('boom')
         },
       },
+      supervision: { onFault: 'restart' },
     })
     const ref = await sim.spawn(stateless)
     await ref.ask.boom().catch(() => {})

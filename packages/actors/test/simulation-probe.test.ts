@@ -59,6 +59,7 @@ const counter = behavior(import.meta, {
     stop: ctx => ctx.stop(),
     unknown: ctx => ctx.sender === undefined,
   },
+  supervision: { onFault: 'restart' },
 })
 const parent = behavior(import.meta, {
   name: 'parent',

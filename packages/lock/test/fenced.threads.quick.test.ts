@@ -18,6 +18,7 @@ const fragile = behavior(import.meta, {
       throw new Error('a bug')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 
 test('who was refused before a fault is refused after it, also where the first restart fails', async () => {

@@ -36,6 +36,7 @@ const worker = behavior(import.meta, {
     },
   },
   options: { wait: { deadline: 100 } },
+  supervision: { onFault: 'restart' },
 })
 
 test(

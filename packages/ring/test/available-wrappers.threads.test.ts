@@ -73,6 +73,7 @@ test('after a fault the merged state is there, and what is per copy begins anew'
       },
       tries: ctx => ctx.state.tries.value,
     },
+    supervision: { onFault: 'restart' },
   })
   await using system = await createSystem({ threads: 0 })
   system.on('fault', () => {})

@@ -28,6 +28,7 @@ const source = behavior(import.meta, {
       throw new Error('boom')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 
 function staged(play: (sim: Simulation, cluster: SimulatedNodes) => Promise<void>): Promise<void> {

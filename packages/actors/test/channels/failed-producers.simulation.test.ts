@@ -107,6 +107,7 @@ const source = behavior(import.meta, {
       throw new Error('crash')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 
 const PLACES = { 'this thread': thread(0), 'another thread': thread(1), 'another node': node('b') }

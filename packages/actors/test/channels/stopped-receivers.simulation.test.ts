@@ -41,6 +41,7 @@ export const reader = behavior(import.meta, {
       throw new Error('failed')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 
 export const keeper = behavior(import.meta, {

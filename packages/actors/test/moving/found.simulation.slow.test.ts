@@ -28,6 +28,7 @@ const witness = behavior(import.meta, {
       throw new Error('by order')
     },
   },
+  supervision: { onFault: 'restart' },
 })
 interface Keeper {
   friend(): Ref<Witness>

@@ -161,7 +161,8 @@ export class LoadedBehavior {
       bytes: behavior.mailbox?.bytes ?? paced.bytes,
     }
     this.overflow = behavior.mailbox?.overflow ?? 'refuse'
-    this.supervision = behavior.supervision ?? {}
+    // A fault of one of Troupe's own actors is a bug, after which its state cannot be trusted.
+    this.supervision = behavior.supervision ?? (traitsOf(protocol)?.internal === true ? { onFault: 'restart' } : {})
     this.isRouter = traitsOf(protocol)?.router === true
     this.grantsLeases = grantsLeases(protocol)
     this.shortcut = (behavior as { [shortcut]?: Shortcut })[shortcut]

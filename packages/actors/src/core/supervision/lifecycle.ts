@@ -16,7 +16,7 @@ import { takeHarmless } from '../actors/harmless-rejections.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
-import { type Started, stateOf, type Stopping } from '../behaviors/definition.ts'
+import { type Started, stateOf, type Stopping, type Supervision } from '../behaviors/definition.ts'
 import { isDispatcher, dispatcher } from '../behaviors/dispatcher.ts'
 import {
   ActorStopped,
@@ -34,7 +34,7 @@ import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
 import { watchForDoubledGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/work/pipes.ts'
-import { type SupervisionDecision, supervise, WORKER_SUPERVISION } from './strategy.ts'
+import { isDefaultPolicy, type SupervisionDecision, supervise } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
 import { Alarm } from '../timers.ts'
@@ -237,6 +237,9 @@ function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): Troupe
   )
 }
 
+/** By default, only failed starts end an actor. Whatever its callers send, it stays. */
+const NO_RESTART_LIMIT: Supervision = { onFault: 'resume', max: Infinity }
+
 function decide(cell: Cell, error: unknown, method: string, ended: boolean): void {
   const { core, address, status } = cell
   // A child may report its fault while the actor is being revived.
@@ -256,10 +259,13 @@ function decide(cell: Cell, error: unknown, method: string, ended: boolean): voi
   }
   const more = cell.ensureExtra()
   const now = core.platform.now()
-  const isWorker = cell.loaded!.supervision === WORKER_SUPERVISION
-  if (isWorker && status === 'running') more.restarts = []
-  const isResumable = !ended && more.run === undefined && !(isWorker && method === '(child)')
-  const { decision, restarts } = supervise(cell.loaded!.supervision, more.restarts, error, now, isResumable)
+  const { supervision } = cell.loaded!
+  const isDefault = isDefaultPolicy(supervision)
+  // A child that has escalated is gone, and a restart spawns it again.
+  const isResumable = !ended && more.run === undefined && !(isDefault && method === '(child)')
+  if (isDefault && ended && status === 'running') more.restarts = [] // a backoff would delay the other callers
+  const rules = isDefault && status === 'running' ? NO_RESTART_LIMIT : supervision
+  const { decision, restarts } = supervise(rules, more.restarts, error, now, isResumable)
   more.restarts = restarts
   const kind = more.run?.supervised?.restarts === true ? 'restart' : decision.kind
   core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: kind })

@@ -5,10 +5,16 @@ import { type Restarts, supervise } from './strategy.ts'
 
 const oops = new Error('oops')
 
-test('without rules: five restarts in ten seconds, ever later, then it is the parent’s', () => {
+test('an actor resumes by default, and restarts if it sets only the limits of restarts', () => {
+  const limits = [{ max: 9 }, { within: 9 }, { backoff: { first: 1, longest: 1 } }]
+  const kinds = [{}, ...limits].map(rules => supervise(rules, [], oops, 0).decision.kind)
+  expect(kinds).toEqual(['resume', 'restart', 'restart', 'restart'])
+})
+
+test('without limits: five restarts in ten seconds, ever later, then it is the parent’s', () => {
   let restarts: Restarts = []
   const decisions = [0, 100, 200, 300, 400, 500].map(now => {
-    const result = supervise({}, restarts, oops, now)
+    const result = supervise({ onFault: 'restart' }, restarts, oops, now)
     restarts = result.restarts
     return result.decision
   })
@@ -16,7 +22,10 @@ test('without rules: five restarts in ten seconds, ever later, then it is the pa
     ...[10, 20, 40, 80, 160].map((delay, i) => ({ kind: 'restart', delay, times: i + 1 })),
     { kind: 'escalate' },
   ])
-  expect(supervise({}, restarts, oops, 10_000).decision).toMatchObject({ kind: 'restart', times: 5 }) // the first is forgotten
+  expect(supervise({ onFault: 'restart' }, restarts, oops, 10_000).decision).toMatchObject({
+    kind: 'restart',
+    times: 5,
+  }) // the first is forgotten
 })
 
 test('the rule hears the error, and its other answers leave the count alone', () => {

@@ -1,6 +1,7 @@
 // The supervision strategy: a pure function from the rules, the earlier restarts and the time to a decision.
 //
 // Invariants:
+// - By default an actor resumes, so an error fails only its own call.
 // - An actor restarts at most `max` times in any `within` ms. The next fault stops it and escalates to its parent.
 // - The delay doubles with each restart in that window, so a crash loop uses less and less time. Once the delays
 //   outgrow the window, it goes on doubling while the actor runs for less time than it has waited.
@@ -35,11 +36,9 @@ export const windowMs = ({ within = DEFAULT_WINDOW_MS }: Supervision): number =>
 export const restartDelayMs = ({ backoff = DEFAULT_BACKOFF }: Supervision, earlier: number): number =>
   backoffMs(backoff.first, earlier, backoff.longest)
 
-/**
- * The default of a pool's members, whose faults mostly come from their inputs. A worker resumes. If it must restart, that
- * counts towards the limit only while it fails to start. A child's fault restarts it, so that it gets a new child.
- */
-export const WORKER_SUPERVISION: Supervision = Object.freeze({ onFault: 'resume' })
+/** True if a behavior leaves its faults to Troupe. One that sets only the limits of restarts asks for restarts. */
+export const isDefaultPolicy = ({ onFault, max, within, backoff }: Supervision): boolean =>
+  (onFault ?? max ?? within ?? backoff) === undefined
 
 /**
  * Decides how to handle a fault, and returns the updated restart times. `resumable` is false after an expired turn or a
@@ -80,7 +79,8 @@ export function supervise(
 
 const FAULT_ACTIONS: ReadonlySet<unknown> = new Set<OnFault>(['restart', 'resume', 'stop', 'escalate'])
 
-function requestedAction({ onFault = 'restart' }: Supervision, error: unknown): OnFault {
+function requestedAction(rules: Supervision, error: unknown): OnFault {
+  const { onFault = isDefaultPolicy(rules) ? 'resume' : 'restart' } = rules
   try {
     const action = typeof onFault === 'function' ? onFault(error) : onFault
     return FAULT_ACTIONS.has(action) ? action : 'escalate'

@@ -91,6 +91,7 @@ const box = behavior(import.meta, {
     },
   },
   mailbox: { capacity: 10 },
+  supervision: { onFault: 'restart' },
 })
 
 test('a program that listens hears of them, and then nothing is printed', async () => {

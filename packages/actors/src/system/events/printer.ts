@@ -11,7 +11,6 @@ import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../../core/actor
 import { displayActor, displayCall } from '../../core/actors/display-names.ts'
 import { escapeControls } from '../../core/actors/keys.ts'
 import type { Events } from '../../api/events.ts'
-import { TurnExpired } from '../../core/errors.ts'
 
 /** The reasons for which a dead letter is printed, each with its explanation. */
 const PRINTED_REASONS: Partial<Record<DeadReason, string>> = {
@@ -23,8 +22,6 @@ const MAX_PRINTED_DEAD_LETTERS = 100
 /** Matches the break before a line that could pass for a log line. The closing bracket of an object cannot. */
 const UNINDENTED_LINE = /\n(?! |[\]}]$)/gm
 const STATE_RESET = 'The actor restarts, so its state in memory was reset.'
-const HOW_TO_KEEP =
-  "To keep it, throw a refusal, declare the error's class with declareRefusals, or set supervision: { onFault: 'resume' }."
 
 /** Prints the events for which the program has no listener. */
 export class Printer {
@@ -37,8 +34,7 @@ export class Printer {
     fault({ actor, key, method, error, decision }) {
       printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error)
       // A supervised goroutine restarts alone, and its actor keeps its state.
-      if (decision === 'restart' && method !== 'body')
-        printLine(STATE_RESET, ...(error instanceof TurnExpired ? [] : [HOW_TO_KEEP]))
+      if (decision === 'restart' && method !== 'body') printLine(STATE_RESET)
     },
     unhandledRejection({ actor, key, thread, error }) {
       const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
