@@ -323,5 +323,7 @@ export const keeper = behavior(import.meta, {
     where: ctx => ctx.log.info('here'),
     version: () => Number(query.get('version') ?? 1),
     never() {},
+    hang: ctx => ctx.channel().receive(),
   },
+  options: { hang: { deadline: 100 } },
 })

@@ -37,15 +37,20 @@ test('each public name has a row, or a reason to have none', () => {
   expect(exported.filter(([name, value]) => !known.has(name) && !isErrorClass(value)).map(([name]) => name)).toEqual([])
 })
 
+const TIMEOUT = 'a turn that times out'
 const REVIVAL = 'a restart from a checkpoint'
+/** Locks also end with a turn that times out, as its handler may be using them. */
+const LOST_LOCKS: Partial<Record<RowName, unknown>> = {
+  'fenced: a guarded ref': expect.stringContaining('is not held any more'),
+  'mutex: a held lock': [true, false, 'free'],
+  'semaphore: a handle and permits': [false, false, 'all'],
+}
 /** A channel and a held lock end with a lost thread. Their rows, and those of running tasks, then fail in these ways. */
 const LOST: Partial<Record<RowName, unknown>> = {
   'channel: its ends and cases': expect.stringContaining('is lost'),
   'go: a task that runs': expect.stringContaining('is lost'),
   'go: a task that is stopped': 'thread-lost',
-  'fenced: a guarded ref': expect.stringContaining('is not held any more'),
-  'mutex: a held lock': [true, false, 'free'],
-  'semaphore: a handle and permits': [false, false, 'all'],
+  ...LOST_LOCKS,
 }
 
 type Keeper = actors.Ref<typeof keeper>
@@ -70,6 +75,7 @@ const DISTURBANCES: Record<string, (cluster: SimulatedNodes, keepers: Keeper[], 
     await cluster.system('b').upgrade(next)
     expect(await keepers[0]!.ask.version()).toBe(2)
   },
+  [TIMEOUT]: (_, keepers) => Promise.allSettled(keepers.map(ref => ref.ask.hang())),
   async [REVIVAL](cluster) {
     await cluster.system('a').sleep(100)
     cluster.system('b').loseThread(1)
@@ -100,8 +106,9 @@ test.each(Object.keys(DISTURBANCES))('all values work after %s', async name => {
     for (const [at, row] of NAMES.entries())
       expect
         .soft(await keepers[at]!.ask.use(row, props).catch(String), row)
-        .toEqual((name === REVIVAL && LOST[row]) || ROWS[row].expected)
-    expect(reports.filter(text => name !== REVIVAL || !text.startsWith('ThreadLost'))).toEqual([])
+        .toEqual({ [REVIVAL]: LOST, [TIMEOUT]: LOST_LOCKS }[name]?.[row] ?? ROWS[row].expected)
+    const expected = { [REVIVAL]: 'ThreadLost', [TIMEOUT]: 'TurnExpired' }[name]
+    expect(reports.filter(text => expected === undefined || !text.startsWith(expected))).toEqual([])
   }
   await simulateNodes(1, run, { threads: 2 })
 })

@@ -8,7 +8,7 @@ export const parser = behavior(import.meta, {
   name: 'parser',
   state: () => {
     if (!world.canStart) throw new Error('the grammar is gone')
-    return { parsed: 0 }
+    return { parsed: 0, grammar: JSON.parse } // cannot be copied, so a timeout restarts the member
   },
   options: { parse: { deadline: 20 } },
   handlers: {

@@ -16,7 +16,7 @@ import { takeHarmless } from '../actors/harmless-rejections.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
-import { type Started, stateOf, type Stopping, type Supervision } from '../behaviors/definition.ts'
+import { type OnFault, type Started, stateOf, type Stopping, type Supervision } from '../behaviors/definition.ts'
 import { isDispatcher, dispatcher } from '../behaviors/dispatcher.ts'
 import {
   ActorStopped,
@@ -27,8 +27,8 @@ import {
   SpawnFailed,
   SystemClosed,
   type TroupeError,
-  TurnExpired,
 } from '../errors.ts'
+import { expire } from './expired-turns.ts'
 import { decideIdleStop } from './idle.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
@@ -39,7 +39,6 @@ import { type SupervisionThread, threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
 import { Alarm } from '../timers.ts'
 import type { Lifecycle } from '../turns/thread.ts'
-import type { Turn } from '../turns/turn.ts'
 import { assertNever } from '../platform.ts'
 import { NO_TURN } from '../turns/current-turn.ts'
 import { takeDormant } from '../turns/work/kept-work.ts'
@@ -220,56 +219,34 @@ export function fault(cell: Cell, error: unknown, method: string, asker: Asker |
   decide(cell, error, method, false)
 }
 
-/** Handles a turn that exceeded its time limit. The turn's code may still be running, so the incarnation ends. */
-export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, turn)): void {
-  const { after, method } = turn
-  cell.loaded!.mayEnd?.(cell, 'fault')
-  turns.revoke(cell, () => cell.core.failures.toTroupeError(error))
-  if (after === undefined) decide(cell, error, method.name, true)
-  else after(error, undefined)
-}
-function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): TroupeError {
-  const about = { actor: cell.address.id, method: name, ran: 'unknown' as const }
-  const ms = limit ?? cell.core.limits.turnLimit
-  return new TurnExpired(
-    `${inMessage(cell.address.id, name)}: its turn took longer than ${ms} ms; let the handler do less, or give it a longer deadline`,
-    about,
-  )
-}
-
 /** By default, only failed starts end an actor. Whatever its callers send, it stays. */
 const NO_RESTART_LIMIT: Supervision = { onFault: 'resume', max: Infinity }
 
-function decide(cell: Cell, error: unknown, method: string, ended: boolean): void {
-  const { core, address, status } = cell
+/** Applies the supervision strategy. `action` is its answer to this error, if it has been asked already. */
+export function decide(cell: Cell, error: unknown, method: string, ended: boolean, action?: OnFault): void {
+  const { core, status } = cell
   // A child may report its fault while the actor is being revived.
   if (status === 'arriving') return void statusChange(cell).then(() => decide(cell, error, method, ended))
-  const actor = address.id
-  const key = cell.extra?.as?.key ?? keyOf(address)
-  const keyed = key === undefined ? undefined : { key }
-  if (status === 'stopping' || status === 'stopped' || status === 'moved' || status === 'waiting') {
-    const pendingDecision = status === 'waiting' ? 'restart' : 'stop'
-    return core.emit('fault', {
-      actor,
-      ...keyed,
-      method,
-      error: core.failures.portable(error),
-      decision: pendingDecision,
-    })
-  }
+  if (status === 'stopping' || status === 'stopped' || status === 'moved' || status === 'waiting')
+    return reportFault(cell, error, method, status === 'waiting' ? 'restart' : 'stop')
   const more = cell.ensureExtra()
-  const now = core.platform.now()
   const { supervision } = cell.loaded!
   const isDefault = isDefaultPolicy(supervision)
   // A child that has escalated is gone, and a restart spawns it again.
   const isResumable = !ended && more.run === undefined && !(isDefault && method === '(child)')
-  if (isDefault && ended && status === 'running') more.restarts = [] // a backoff would delay the other callers
-  const rules = isDefault && status === 'running' ? NO_RESTART_LIMIT : supervision
-  const { decision, restarts } = supervise(rules, more.restarts, error, now, isResumable)
+  const isUnlimited = isDefault && status !== 'starting'
+  if (isUnlimited && ended) more.restarts = [] // a backoff would delay the other callers
+  const rules = isUnlimited ? NO_RESTART_LIMIT : action ? { ...supervision, onFault: action } : supervision
+  const { decision, restarts } = supervise(rules, more.restarts, error, core.platform.now(), isResumable)
   more.restarts = restarts
-  const kind = more.run?.supervised?.restarts === true ? 'restart' : decision.kind
-  core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: kind })
+  reportFault(cell, error, method, more.run?.supervised?.restarts === true ? 'restart' : decision.kind)
   act(cell, decision, error, method)
+}
+
+export function reportFault({ core, address, extra }: Cell, error: unknown, method: string, decision: OnFault): void {
+  const key = extra?.as?.key ?? keyOf(address)
+  const keyed = key === undefined ? undefined : { key }
+  core.emit('fault', { actor: address.id, ...keyed, method, error: core.failures.portable(error), decision })
 }
 
 function act(cell: Cell, decision: SupervisionDecision, error: unknown, method: string): void {
@@ -476,7 +453,6 @@ function finisher(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | u
  */
 function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then: () => void): void {
   const core = threadOf(cell)
-  const { address } = cell
   core.checkpoints.lifeEnded(cell)
   turns.revoke(cell, () => (error === undefined ? stoppedError(cell, 'unknown') : core.failures.toTroupeError(error)))
   endCallsAndChildren(cell, () => {
@@ -489,10 +465,7 @@ function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then
       ctx => stopping(ctx, why),
       thrown => {
         if (thrown !== undefined) {
-          const error = core.failures.portable(thrown)
-          const key = cell.extra?.as?.key
-          const keyed = key === undefined ? undefined : { key }
-          core.emit('fault', { actor: address.id, ...keyed, method: 'stopping', error, decision: 'stop' })
+          reportFault(cell, thrown, 'stopping', 'stop')
           closeStages.hookFailed(cell, thrown)
         }
         closeStages.untrack(cell)

@@ -41,8 +41,8 @@ export const isDefaultPolicy = ({ onFault, max, within, backoff }: Supervision):
   (onFault ?? max ?? within ?? backoff) === undefined
 
 /**
- * Decides how to handle a fault, and returns the updated restart times. `resumable` is false after an expired turn or a
- * failed start; 'resume' then becomes 'restart'.
+ * Decides how to handle a fault, and returns the updated restart times. `resumable` is false if there is no state to
+ * go on with; 'resume' then becomes 'restart'.
  */
 export function supervise(
   rules: Supervision,
@@ -79,7 +79,7 @@ export function supervise(
 
 const FAULT_ACTIONS: ReadonlySet<unknown> = new Set<OnFault>(['restart', 'resume', 'stop', 'escalate'])
 
-function requestedAction(rules: Supervision, error: unknown): OnFault {
+export function requestedAction(rules: Supervision, error: unknown): OnFault {
   const { onFault = isDefaultPolicy(rules) ? 'resume' : 'restart' } = rules
   try {
     const action = typeof onFault === 'function' ? onFault(error) : onFault

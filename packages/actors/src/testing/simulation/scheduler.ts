@@ -10,7 +10,7 @@ import { setImmediate } from 'node:timers'
 import { reportUnhandledRejection } from '../../core/supervision/lifecycle.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { type ErrorAbout, TroupeError } from '../../core/errors.ts'
-import * as lifecycle from '../../core/supervision/lifecycle.ts'
+import { expire } from '../../core/supervision/expired-turns.ts'
 import { bareClock } from '../../core/channels/select/select.ts'
 // Imported first: this module installs the real clock for `select` timeouts, and a later import would replace the
 // virtual one.
@@ -254,7 +254,7 @@ export class SimScheduler {
         const name = turn.method.name
         const error = unsimulatedWaitError(cell, name)
         this.unsimulatedWait ??= error
-        lifecycle.expire(cell, turn, error)
+        expire(cell, turn, error)
       }
     }
     if (!found && this.#main.waits.size === 0 && !this.#options.hasListeners()) {

@@ -1,0 +1,70 @@
+// Ends a turn that has exceeded its time limit. Its handler may still run, and may hold parts of the state.
+//
+// Invariants:
+// - An actor that resumes does so with a copy of its state, as after a move to the same thread. The `ctx` that `started`
+//   has given to listeners ends with the turn, so both hooks run, with 'moved'.
+// - The locks of that `ctx` end with it, also those in the state: the handler may be using them.
+// - An actor whose state cannot be copied restarts. Its `stopping` hook runs once in either case.
+import { inMessage } from '../actors/display-names.ts'
+import { stateFrom } from '../behaviors/registry.ts'
+import { type TroupeError, TurnExpired } from '../errors.ts'
+import { type Cell, NO_STATE } from '../turns/cell.ts'
+import { setStatus } from '../turns/status.ts'
+import type { Turn } from '../turns/turn.ts'
+import { endContext, hook, revoke } from '../turns/turns.ts'
+import { whilePacking } from '../turns/work/kept-work.ts'
+import { managesOwnWork } from '../turns/work/under-way.ts'
+import { arrive, decide, reportFault } from './lifecycle.ts'
+import { requestedAction } from './strategy.ts'
+
+export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, turn)): void {
+  const { after, method } = turn
+  cell.loaded!.mayEnd?.(cell, 'fault')
+  revoke(cell, () => cell.core.failures.toTroupeError(error))
+  if (after !== undefined) return after(error, undefined)
+  const action = requestedAction(cell.loaded!.supervision, error)
+  if (action === 'resume' && needsCopy(cell)) resumeWithCopy(cell, error, method.name)
+  else decide(cell, error, method.name, true, action)
+}
+function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): TroupeError {
+  const about = { actor: cell.address.id, method: name, ran: 'unknown' as const }
+  const ms = limit ?? cell.core.limits.turnLimit
+  return new TurnExpired(
+    `${inMessage(cell.address.id, name)}: its turn took longer than ${ms} ms; let the handler do less, or give it a longer deadline`,
+    about,
+  )
+}
+/** A persistent actor loads its state again instead, and Troupe's own actors restart. */
+const needsCopy = (cell: Cell): boolean =>
+  cell.status === 'running' && cell.extra?.transactions === undefined && !managesOwnWork(cell)
+
+function resumeWithCopy(cell: Cell, error: TroupeError, method: string): void {
+  const { stopping } = cell.loaded!.behavior
+  setStatus(cell, 'leaving')
+  const resume = (thrown?: unknown): void => {
+    if (thrown !== undefined) reportFault(cell, thrown, 'stopping', 'resume')
+    if (!tryCopyState(cell)) return restartAfterHook(cell, error, method)
+    endContext(cell)
+    reportFault(cell, error, method, 'resume')
+    if (cell.status === 'leaving') arrive(cell, true) // a listener may have closed the system
+  }
+  if (stopping === undefined) resume()
+  else hook(cell, 'stopping', ctx => stopping(ctx, 'moved'), resume)
+}
+function tryCopyState(cell: Cell): boolean {
+  const { core, loaded, state } = cell
+  const { snapshot } = loaded!.behavior
+  try {
+    const plain = whilePacking(cell, 'checkpoint', () => core.copyFor(snapshot ? snapshot(state) : state, cell))
+    cell.state = stateFrom(loaded!, loaded!.protocol, plain)
+    return true
+  } catch {
+    return false
+  }
+}
+function restartAfterHook(cell: Cell, error: TroupeError, method: string): void {
+  // An actor without a state runs no `stopping` hook.
+  cell.ensureExtra().previousState = cell.state
+  cell.state = NO_STATE
+  decide(cell, error, method, true, 'restart')
+}
