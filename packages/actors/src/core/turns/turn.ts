@@ -94,6 +94,11 @@ export class Turn extends TimerNode implements TakenMessage {
     return (this.#chain ??= new Chain(this.cell.address, this.serial, this.method.name, this.asker?.chain))
   }
 
+  /** False if the turn has certainly made no ask. */
+  get hasAsked(): boolean {
+    return this.#chain !== undefined
+  }
+
   /** Marks the message as forwarded: the asker then waits for the new receiver, and no longer for this turn. */
   forwarded(): void {
     if ((this.head & ASKED) !== 0) this.from = (this.from as Asker).sender

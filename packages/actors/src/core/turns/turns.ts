@@ -14,6 +14,7 @@ import { endNestedAsks, needsContext, sendHeldAsks } from './work/background.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import { CancellableAsk, isCancellation } from './cancellation/cancellable-ask.ts'
 import type { Cell } from './cell.ts'
+import { watchForCrossedAsks } from './crossed-asks.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
 import {
   type ActorId,
@@ -476,5 +477,7 @@ export function checkCallChain(cell: LiveActor, method: number, chain: Chain): '
     if (open === undefined || open.method.interleave) continue
     return open.method.readonly && target.readonly ? 'beside' : 'cycle'
   }
+  const { turn, extra } = cell as Cell
+  if (turn !== undefined || extra?.readers) watchForCrossedAsks(cell as Cell)
   return 'no'
 }
