@@ -17,7 +17,7 @@ import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
 import { ProbePort, RECORDED_EVENT } from './health/probe-port.ts'
 import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './cluster/load-node-code.ts'
-import { saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
+import { restoreCacheSetting, saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
 import { redirectOutput } from '../runtime/offload/thread-output.ts'
 import { trackActorCode } from './actor-code.ts'
 
@@ -38,6 +38,7 @@ export async function host({
   if (output !== undefined) redirectOutput(output)
   adoptTrust()
   leaveStartFolder()
+  restoreCacheSetting()
   const exit = new ThreadExit(exitListeners)
   const makeCore = await coreMaker(coreFrom)
   const emit = (event: string, data: unknown): void =>

@@ -2,11 +2,13 @@
 //
 // Invariants:
 // - A cache that the program has enabled is passed on, as threads do not inherit it.
-// - The program's environment stays as it is, so its child processes are not affected.
+// - The program's environment stays as it is, also on its threads, so its child processes are not affected.
 import { cacheFolder } from './cache-folder.ts'
 
 /** By this time a thread has usually loaded the modules that it needs at its next start. */
 const SAVE_AFTER_MS = 2_000
+/** The variable in which a new thread finds what the program itself has set NODE_COMPILE_CACHE to. */
+const OWN_SETTING = 'TROUPE_OWN_COMPILE_CACHE'
 
 /** Enables the cache for the modules that this thread loads from now on, unless it has one. */
 export function enableCompileCache(): void {
@@ -27,5 +29,16 @@ export function saveCompileCacheSoon(): void {
 /** Returns the `new Worker` options that enable the compile cache, or undefined if the cache is off. */
 export function compileCache(env: NodeJS.ProcessEnv = process.env): { env: NodeJS.ProcessEnv } | undefined {
   const folder = cacheFolder()
-  return folder === undefined ? undefined : { env: { ...env, NODE_COMPILE_CACHE: folder } }
+  if (folder === undefined) return undefined
+  return { env: { ...env, NODE_COMPILE_CACHE: folder, [OWN_SETTING]: env['NODE_COMPILE_CACHE'] ?? '' } }
+}
+
+/** On a worker thread, which has its cache by now: puts back the program's own NODE_COMPILE_CACHE, or none. */
+export function restoreCacheSetting(): void {
+  const { env } = process
+  const setting = env[OWN_SETTING]
+  if (setting === undefined) return
+  delete env[OWN_SETTING]
+  if (setting === '') delete env['NODE_COMPILE_CACHE']
+  else env['NODE_COMPILE_CACHE'] = setting
 }

@@ -13,7 +13,7 @@ import { type DeclaredResource, offloadedResources, Resources } from '../../core
 import { Codec } from '../codec/codec.ts'
 import { Clock } from '../lanes/clock.ts'
 import { adoptTrust } from '../modules/authorities.ts'
-import { saveCompileCache, saveCompileCacheSoon } from '../modules/compile-cache.ts'
+import { restoreCacheSetting, saveCompileCache, saveCompileCacheSoon } from '../modules/compile-cache.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { redirectOutput } from './thread-output.ts'
@@ -32,6 +32,7 @@ const EXCEPTION_GRACE_MS = 60_000
 
 adoptTrust()
 leaveStartFolder()
+restoreCacheSetting()
 sharedBytesHooks.watch = watchShared
 expectRefusals((workerData as { refusals: DeclaredClass[] }).refusals)
 const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
