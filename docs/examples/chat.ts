@@ -77,7 +77,7 @@ export const session = behavior(import.meta, {
       ctx.stop()
     },
   },
-  supervision: { onFault: 'stop' }, // its channel is closed by then, so a restart would not help
+  supervision: { onFault: 'stop' }, // its channel is closed by then, so it cannot go on
 })
 
 const system = await createSystem({ threads: 2 })
