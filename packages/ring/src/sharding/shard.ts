@@ -277,7 +277,9 @@ function toWire({ live, ...rest }: State): ShardStateWire {
 }
 /** Upgrades the states that the shard keeps for its passivated keys. */
 function upgradeShard(inner: AnyBehavior, from: number, old: ShardStateWire): State {
-  const kept = [...old.kept].map(([key, { state }]) => [key, { state: upgradeSavedState(inner, from, state) }] as const)
+  const kept = [...old.kept].map(
+    ([key, one]) => [key, { ...one, state: upgradeSavedState(inner, from, one.state) }] as const,
+  )
   return fromWire(inner, { ...old, kept: new Map(kept) })
 }
 function fromWire(inner: AnyBehavior, { live, ...rest }: ShardStateWire): State {
