@@ -113,8 +113,9 @@ export interface Ref<B> {
    */
   ready(): Promise<void>
   /**
-   * Stops the actor after its current turn, or with `{ drain: true }` after the messages in its mailbox. Resolves when
-   * it has stopped; at once if the actor itself calls it.
+   * Stops the actor and its children, after they have handled the messages that were sent before, and for at most 5 s
+   * those that these cause. With `{ drain: false }` they stop after their current turns, and drop the rest. Resolves when
+   * the actor has stopped; at once if the actor itself calls it.
    */
   stop(how?: { drain?: boolean }): Promise<void>
 }

@@ -98,11 +98,11 @@ export interface CutOff {
   /**
    * What was cut off. `'running'`: the actor's `stopping` hook had not ended. `'waiting'`: the hook had not started.
    * `'expired'`: the hook threw because one of its asks timed out. `'unhandled'`: the actor had not handled the
-   * messages from other actors' hooks.
+   * messages that were sent before the close, or those from other actors' hooks.
    */
   readonly why: 'running' | 'waiting' | 'expired' | 'unhandled'
 }
-/** The system is closed, but some `stopping` hooks could not finish. Data that they were saving may be lost. */
+/** The system is closed, but some earlier messages were not handled, or `stopping` hooks could not finish. */
 export class CloseIncomplete extends TroupeError {
   /** The actors that were cut off, each as `{ actor, behavior, key, thread, why }`. */
   readonly actors: readonly CutOff[]

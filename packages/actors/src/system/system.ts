@@ -48,11 +48,11 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
   /** Removes a listener. */
   off<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this
   /**
-   * Stops all actors, children first, each after its current turn; then ends the threads. Actors with a `stopping` hook
-   * stop first, so that their hooks can call the others. Messages that still wait become dead letters. Waits for hooks
-   * until `deadline`, or by default as long as one ends every 10 s. If it has to cut any off, it still closes the
-   * system, and then rejects with CloseIncomplete, which names their actors. A second call returns the first one's
-   * promise.
+   * Handles the messages that were sent before, and for at most 5 s those that these cause. Then stops all actors,
+   * children first, and ends the threads. Actors with a `stopping` hook stop first, so that their hooks can call the
+   * others. Waits for earlier messages and hooks until `deadline`, or by default as long as one ends every 10 s. If it
+   * has to cut any off, it still closes the system, and then rejects with CloseIncomplete, which names their actors. A
+   * second call returns the first one's promise.
    */
   close(options?: CloseOptions): Promise<void>
   /**

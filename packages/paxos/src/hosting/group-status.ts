@@ -275,6 +275,6 @@ export async function startStored(by: By, spec: ReplicaSpec): Promise<void> {
 }
 /** Stops a replica, and deletes its data from its node. */
 export async function removeReplica(by: By, kind: ReplicaKind, group: string, member: string): Promise<void> {
-  await (await by.lookup(kind, member))?.stop()
+  await (await by.lookup(kind, member))?.stop({ drain: false })
   await (await findNodeReplicas(by, nodeOf(member)))?.ask.forget(member, group)
 }

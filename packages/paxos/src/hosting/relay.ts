@@ -97,7 +97,7 @@ export class Relays {
     const leader = this.#leader()
     const known = this.#requests.get(client.id)
     if (known?.relay !== undefined && known.leader === leader?.id) return known.relay.tell.leads()
-    void known?.relay?.stop()
+    void known?.relay?.stop({ drain: false })
     const spawned = leader && this.#ctx.spawn(relay, { client, leader }, { pinned: true })
     this.#requests.set(client.id, { client, leader: leader?.id, relay: spawned })
     if (this.#requests.size > MAX_RELAYS) this.#end(this.#requests.keys().next().value!)
@@ -113,7 +113,7 @@ export class Relays {
     }
   }
   #end(id: string): void {
-    void this.#requests.get(id)?.relay?.stop()
+    void this.#requests.get(id)?.relay?.stop({ drain: false })
     this.#requests.delete(id)
   }
 }

@@ -71,7 +71,7 @@ import {
   searchMissingReplicas,
   handleRedirect,
 } from './client/leader-search.ts'
-import { rejectCall, reportStopped } from './client/lost-tells.ts'
+import { isPendingTell, rejectCall, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
 import { parkSession, resumeSession } from './client/parked-sessions.ts'
@@ -329,6 +329,10 @@ declareTraits(groupProxy, {
   internal: true,
   idempotencyKeys: true,
   tellBatches: true,
+  heldTells: ({ pending, backlog, hasTells }: ProxyState) =>
+    hasTells
+      ? [...pending.values(), ...backlog].filter(call => isPendingTell(call) && call.handler !== undefined).length
+      : 0,
   userKey: () => undefined,
   essential: [BEGIN, MEMBERS],
   expendable: ['answers', 'settled'],

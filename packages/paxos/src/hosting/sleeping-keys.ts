@@ -86,7 +86,7 @@ export function sleepingKeysOf(by: Pick<Context, 'lookup'>, name = localNode(by)
 /** Returns when the replica must start again, in ms since 1970. */
 async function stopReplica(ctx: SleepContext, group: string, idle: number | undefined): Promise<number> {
   const registry = await nodeReplicasOf(ctx)
-  for (const { ref } of await registry.ask.running(group)) await ref.stop()
+  for (const { ref } of await registry.ask.running(group)) await ref.stop({ drain: false })
   return await askStore(registry, { for: 'sleep', group, idle })
 }
 function scheduleWake(ctx: SleepContext, group: string, ms: number): void {

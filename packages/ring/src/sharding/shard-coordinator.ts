@@ -244,7 +244,7 @@ function removeDepartedNodes({ members, invited }: State, all: readonly Site[]):
   for (const [id, { keeper: region }] of members) {
     if (present.has(id) || id === USER_TABLE) continue
     members.delete(id)
-    region.stop().catch(() => {}) // the region may have moved elsewhere when its node left
+    region.stop({ drain: false }).catch(() => {}) // the region may have moved elsewhere when its node left
   }
   for (const id of invited.keys()) if (!present.has(id)) invited.delete(id)
 }

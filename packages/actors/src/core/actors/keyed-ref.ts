@@ -142,7 +142,9 @@ export class RoutedRef extends ActorRef {
     const direct = this.#directRef
     if (direct !== undefined) return direct.stop({ drain })
     this.group.core.turnTracker?.running?.stops(this.id)
-    return this.#ask(STOP_KEY, 'stop', [this.key, drain]) as Promise<void>
+    // The key's backlog may take longer than an ask.
+    const limits = drain ? { ...this.limits, deadline: this.limits?.deadline ?? Infinity } : this.limits
+    return this.#ask(STOP_KEY, 'stop', [this.key, drain], limits) as Promise<void>
   }
   #unsupported(method: string, why: string): InvalidCall {
     return new InvalidCall(`${this.id}: ${method} does not work for an actor of a group: ${why}`, {

@@ -174,16 +174,14 @@ export class ActorRef {
     )
     return Promise.resolve()
   }
-  /**
-   * Stops the actor after its current turn, or with `drain` after its mailbox is empty. Resolves when it has stopped.
-   */
+  /** Stops the actor after its messages, or with `drain: false` after its current turn. Resolves when it has stopped. */
   stop(how: { drain?: boolean } = {}): Promise<void> {
     try {
       checkOptions('stop', how, { drain: 'boolean' })
     } catch (error) {
       return Promise.reject(error)
     }
-    return this.stopActor(how.drain ?? false)
+    return this.stopActor(how.drain ?? true)
   }
   protected stopActor(drain: boolean): Promise<void> {
     const isSelf = this.owner?.address.equals(this.address) === true

@@ -1,8 +1,6 @@
 // A dispatcher is an actor that only forwards messages to its children, such as the router of a pool.
 //
-// Invariants:
-// - A dispatcher starts on the thread that spawns it, so that its children's long turns do not delay it.
-// - A stop with `drain` drains its children too, because their mailboxes hold the messages that it has accepted.
+// Invariant: a dispatcher starts on the thread that spawns it, so that its children's long turns do not delay it.
 import type { BehaviorValue } from './definition.ts'
 
 /**

@@ -113,8 +113,17 @@ export async function requestBypass(core: ClusterThread, others: readonly number
     thread,
     answer: calls.ask(thread, 'bypass', [threads]).catch(() => {}),
   }))
-  const awaited = answers.filter(({ thread }) => !stalls.isBlocked(thread)).map(({ answer }) => answer)
+  const awaited = answers
+    .filter(({ thread }) => !stalls.isBlocked(thread) && nodes.infoOf(thread)?.state !== 'suspect')
+    .map(({ answer }) => answer)
   await withTimeout(core, Math.min(MAX_BYPASS_MS, Math.max(0, until - platform.now())), Promise.all(awaited))
+}
+
+/** Waits until the messages that other nodes have sent to this one have arrived, if the shutdown is to handle them. */
+export async function awaitMessagesInTransit(core: ClusterThread, ending: Ending): Promise<void> {
+  const now = core.platform.now()
+  if (ending.messages === 'handle' && core.platform.node?.hosts !== false)
+    await requestBypass(core, ending.threads(), now + stageTimes(ending.deadline, now).transitMs)
 }
 
 function ignoreLoss(error: unknown): undefined {
@@ -139,7 +148,11 @@ export async function leaveNode(
   // On the last node no service can follow its actor, so none should take further jobs while the drain waits for steps.
   const settled = core.nodes.hosting.some(({ state }) => state === 'up') ? drained : Promise.resolve()
   const jobsEnded = settled.then(() => new Close(core, ending).finishJobs(order.cutAt))
-  const [first] = await Promise.all([drained, stepsEnded, jobsEnded])
+  // Actors move with their mailboxes, so this is for those that have stayed.
+  const handled = Promise.all([drained, awaitMessagesInTransit(core, ending)]).then(() =>
+    new Close(core, ending).finishMessages(Promise.all([stepsEnded, jobsEnded])),
+  )
+  const [first] = await Promise.all([drained, stepsEnded, jobsEnded, handled])
   const { copiesMs } = stageTimes({ at: until, isFirm: true }, core.platform.now())
   const keepDisk = finishCopies && !ending.isOvertaken() ? await finishCopies(copiesMs) : undefined
   await new Close(core, ending).finishShields() // they may call keys, which cannot start from the last drain on

@@ -1,9 +1,10 @@
-// Finds a handler that waits for a goroutine, while an ask of that goroutine waits in the mailbox behind the handler.
-// The goroutine's call chain does not name the handler, so the mailbox is searched while the wait lasts.
+// Finds a handler that waits for a goroutine or for an actor's stop, while an ask of that one waits behind the handler.
+// The ask's call chain does not name the handler, so the mailbox is searched while the wait lasts.
 //
 // Invariants:
 // - Only an ask that has waited for MIN_BLOCKED_MS counts, as the handler may race its wait against a short timeout.
-// - The ask of a stopped goroutine fails with AskCycle. Any other gets a warning: a long poll on `task.done` ends by
+// - Once one has, a stopping actor's further asks fail at once, as each of its waiting messages may make one.
+// - The ask of a stopped goroutine or actor fails with AskCycle. Any other gets a warning: a long poll on `task.done` ends by
 //   itself, and must not fail the work that it observes.
 import { Address } from '../actors/address.ts'
 import type { Asker, Chain } from '../actors/ask.ts'
@@ -15,16 +16,19 @@ import { threadOf } from './thread.ts'
 
 const MIN_BLOCKED_MS = 1_000
 const CHECK_INTERVAL_MS = 500
+const CYCLE_CHECK_INTERVAL_MS = 1
 const RESTART_CHECK_INTERVAL_MS = 20
 /** Ends the checks after a minute, since an endless timer would hide the deadlock of a whole simulation. */
 const MAX_CHECKS = 120
 
 interface GoroutineWait {
   readonly cell: Cell
-  readonly call: 'task.stop()' | 'task.done' | 'goAll'
+  readonly call: 'stop()' | 'task.stop()' | 'task.done' | 'goAll'
   readonly goroutines: () => Iterable<Address>
   /** The turn that has last been given the promise. */
   turn: Chain | undefined
+  /** True once an ask of the actor that is being stopped has failed because of this wait. */
+  isCycle?: boolean
 }
 
 /** A promise for the end of goroutines. It notices that code awaits it as a TaskWait does (task-wait.ts). */
@@ -81,10 +85,11 @@ function watch(wait: GoroutineWait): (() => void) | undefined {
   if (turn === undefined || cell.openTurn(turn.turn)?.hasPiped !== false) return undefined
   const shared = watches.get(turn) ?? { waits: new Set() }
   const checkLater = (checksLeft: number): void => {
-    shared.clearTimer = cell.core.later(CHECK_INTERVAL_MS, () => {
+    const isCycle = shared.waits.values().some(one => one.isCycle)
+    shared.clearTimer = cell.core.later(isCycle ? CYCLE_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS, () => {
       if (checksLeft === 0 || cell.openTurn(turn.turn) === undefined) return
       reportBlockedAsks(cell, turn, shared.waits)
-      checkLater(checksLeft - 1)
+      checkLater(isCycle ? checksLeft : checksLeft - 1)
     })
   }
   if (shared.waits.size === 0) checkLater(MAX_CHECKS)
@@ -96,17 +101,20 @@ function watch(wait: GoroutineWait): (() => void) | undefined {
 function reportBlockedAsks(cell: Cell, { method }: Chain, waits: Set<GoroutineWait>): void {
   if (!cell.mailbox?.asks) return
   const { platform, stateChecks } = threadOf(cell)
-  const calls = new Map<string, GoroutineWait['call']>()
-  for (const { goroutines, call } of waits) for (const { id } of goroutines()) calls.set(id, call)
+  const calls = new Map<string, GoroutineWait>()
+  for (const wait of waits) for (const { id } of wait.goroutines()) calls.set(id, wait)
   const blockedSince = platform.now() - MIN_BLOCKED_MS
   cell.mailbox.some((_, ask) => {
-    if (ask === undefined || ask instanceof Address || ask.settled || ask.startedAt > blockedSince) return false
+    if (ask === undefined || ask instanceof Address || ask.settled) return false
     const goroutine = waitersOf(cell, ask).find(({ id }) => calls.has(id))
     if (goroutine === undefined) return false
-    const [call, actor] = [calls.get(goroutine.id), cell.address.id]
-    const cycle = `'${method}' awaits ${call}, while the goroutine '${goroutine.protocol.name}' asks the same actor`
-    const text = `a cycle of waits: ${cycle}; use ctx.pipe instead of await, or let the goroutine tell`
-    if (call === 'task.stop()') ask.fail(new AskCycle(`${inMessage(actor)}: ${text}`, { actor }))
+    const [wait, actor] = [calls.get(goroutine.id)!, cell.address.id]
+    if (ask.startedAt > blockedSince && !wait.isCycle) return false
+    const { call } = wait
+    const kind = (wait.isCycle = call === 'stop()') ? 'actor' : 'goroutine'
+    const cycle = `'${method}' awaits ${call}, while the ${kind} '${goroutine.protocol.name}' asks the same actor`
+    const text = `a cycle of waits: ${cycle}; use ctx.pipe instead of await, or let the ${kind} tell`
+    if (call === 'stop()' || call === 'task.stop()') ask.fail(new AskCycle(`${inMessage(actor)}: ${text}`, { actor }))
     stateChecks.warnOnce(cell, text)
     return false
   })

@@ -1,6 +1,6 @@
 // One thread's part in closing a system. close.ts, on the main thread, starts each stage.
 //
-// The stages are: steps and jobs; shields; begin; stop and settle for each behavior with a `stopping` hook,
+// The stages are: messages, steps and jobs; shields; begin; stop and settle for each behavior with a `stopping` hook,
 // newest first; calls, and jobs again; cuts; finish; cut off; close resources.
 //
 // Invariants:
@@ -12,6 +12,9 @@ import { inMessage } from '../actors/display-names.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { resourcesOf } from '../resources.ts'
+import { AcceptedMessages } from './accepted-messages.ts'
+import { type Dropped, DroppedMessages } from './dropped-messages.ts'
+import { treeOf } from './orderly-stop.ts'
 import { askGoroutineToEnd, cutGoroutine } from './cuts.ts'
 import { emptyThread, type Round } from './emptying.ts'
 import { HookMessages } from './hook-messages.ts'
@@ -31,6 +34,12 @@ const JOB_WAS_CUT =
   'did not end in time for the shutdown, and was cut; pass its ctx.signal to the wait between two jobs, or raise the deadline'
 
 export type CloseRequest =
+  /** The thread replies after this step of `AcceptedMessages`, with its result. */
+  | { readonly stage: 'messages'; readonly step: 'passOn' | 'handle' | 'settle' }
+  /** The thread replies when other nodes have its frames. */
+  | { readonly stage: 'deliver'; readonly withinMs: number }
+  /** The reply lists what the thread's actors have dropped, and those that have left messages from before the close. */
+  | { readonly stage: 'dropped' }
   /** The thread starts no more steps of workflows, and replies once those under way have ended or were aborted. */
   | { readonly stage: 'steps'; readonly withinMs: number }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
@@ -64,6 +73,9 @@ export type CloseRequest =
   | { readonly stage: 'cutOff'; readonly of: 'all' | 'selected' }
   | { readonly stage: 'resources'; readonly withinMs: number }
 
+/** The reply to the stage `dropped`. */
+export type Leftovers = [dropped: Dropped, unhandled: [actor: CutOff, messages: number][]]
+
 export class CloseStages {
   readonly #core: SupervisionThread
   readonly #hooked = new Set<Cell>()
@@ -89,10 +101,14 @@ export class CloseStages {
   endsJobs = false
   hasCutWork = false
   readonly recalls: RecalledServices
+  readonly dropped: DroppedMessages
+  readonly #accepted: AcceptedMessages
 
   constructor(core: SupervisionThread) {
     this.#core = core
     this.recalls = new RecalledServices(core)
+    this.dropped = new DroppedMessages(core)
+    this.#accepted = new AcceptedMessages(core)
   }
 
   // ── what the life cycle reports ───────────────────────────────────────────────────────────────────────────────
@@ -155,6 +171,12 @@ export class CloseStages {
 
   run(request: CloseRequest): unknown {
     switch (request.stage) {
+      case 'messages':
+        return this.#accepted[request.step]()
+      case 'deliver':
+        return this.#accepted.deliver(request.withinMs)
+      case 'dropped':
+        return this.#leftovers()
       case 'steps':
         return this.#finishSteps(request.withinMs)
       case 'jobs':
@@ -181,12 +203,17 @@ export class CloseStages {
       case 'finish':
         return this.#finish(request.graceMs)
       case 'progress':
-        return this.#progress
+        return this.#progress + this.#accepted.progress
       case 'cutOff':
         return this.#cutOff(request.of)
       case 'resources':
         return resourcesOf(this.#core).close(request.withinMs)
     }
+  }
+
+  #leftovers(): Leftovers {
+    const unhandled = this.#accepted.takeUnhandled()
+    return [this.dropped.take(), unhandled.map(([cell, count]) => [describe(cell, 'unhandled'), count])]
   }
 
   async #finishSteps(ms: number): Promise<void> {
@@ -248,6 +275,7 @@ export class CloseStages {
     // Pinned actors of a leaving node serve for a while yet, and start keys for that.
     if (this.#core.phase.isRetired) this.#stoppedRanks.clear()
     this.#noteUnhandled()
+    this.#accepted.endOverdueTurns()
   }
 
   #startHooks(): void {
@@ -290,6 +318,7 @@ export class CloseStages {
     const cancel = this.#core.later(graceMs, () => {
       for (const cell of chosen.flatMap(treeOf)) if (cell.status !== 'moved') beginStopping(cell, 'stopped', undefined)
     })
+    this.#accepted.endOverdueTurns(cell => this.#stopping.has(topOf(cell)))
     await Promise.all(chosen.flatMap(top => this.#stopping.get(top) ?? []))
     cancel()
   }
@@ -364,20 +393,6 @@ function topOf(cell: Cell): Cell {
     if (!parent || stopsLast(parent)) return top
     top = parent
   }
-}
-
-/**
- * Lists an actor and its local descendants, parents first. It is iterative, because a tree may be deeper than the
- * stack.
- */
-function treeOf(top: Cell): Cell[] {
-  const tree: Cell[] = []
-  for (const left = [top]; left.length > 0;) {
-    const cell = left.pop()!
-    tree.push(cell)
-    for (let child = cell.extra?.firstChild; child !== undefined; child = child.olderSibling) left.push(child)
-  }
-  return tree
 }
 
 function describe({ address, extra, core }: Cell, why: CutOff['why']): CutOff {

@@ -6,22 +6,28 @@
 //   stop.
 // - Only the last stage cuts hooks off.
 // - Every unfinished hook is reported: by its actor, or by a count if its thread does not answer.
-// - A system without hooks goes straight to the last stage.
+// - No actor stops before the earlier messages are handled. If one is left, the close reports its actor.
+// - A system without hooks skips their stages.
 import { checkOptions } from '../../client/check-options.ts'
 import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
-import type { CloseRequest, Ranked } from './close-stages.ts'
+import type { CloseRequest, Leftovers, Ranked } from './close-stages.ts'
+import { logDropped } from './dropped-messages.ts'
+import { CAUSED_MESSAGES_MS, STALL_TIMEOUT_MS } from './orderly-stop.ts'
 import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
 import type { SupervisionThread } from './thread.ts'
 
 /** The options of `system.close`. */
 export interface CloseOptions {
   /**
-   * The time in ms after which `stopping` hooks, and the closing of resources, are cut off; may be `Infinity`. By
-   * default there is no such limit while hooks keep ending, and they are cut off when none has ended for 10 s.
+   * The time in ms after which `stopping` hooks, and the closing of resources, are cut off; may be `Infinity`. Messages
+   * get four fifths of it, and with 0 they are dropped without an error. By default there is no such limit, and earlier
+   * messages and hooks are cut off when none has ended for 10 s.
    * Steps of workflows get the deadline less 2 s (less a fifth, if it is short), or 10 s by default.
    */
   readonly deadline?: number | undefined
+  /** With `false`, waiting messages are dropped and jobs are stopped, at once and without a report. @default true */
+  readonly drain?: boolean | undefined
 }
 
 /** What the stages of one shutdown share. */
@@ -29,6 +35,8 @@ export interface Ending {
   /** Called when all actors have stopped, before the resources close. */
   readonly onActorsStopped?: (() => void) | undefined
   readonly deadline: Deadline
+  /** What becomes of the messages that wait. Only `handle` makes it an error if an earlier one is left. */
+  readonly messages: 'handle' | 'drop and log' | 'drop'
   /** True if supervised goroutines may finish their current jobs before any actor stops. */
   readonly finishesJobs: boolean
   /** The other living threads of this process. */
@@ -52,33 +60,44 @@ const REPLY_MARGIN_MS = 200
 const PROGRESS_INTERVAL_MS = 100
 /** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
+/** An earlier message is followed through at most this many routers, and as many moves. Then it counts as a caused one. */
+const MAX_HOPS = 4
+const MAX_SETTLE_PAUSE_MS = 8
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
-  checkOptions('close', options, ['deadline'])
+  checkOptions('close', options, ['deadline', 'drain'])
+  checkOptions('close', { drain: options.drain }, { drain: 'boolean' })
   checkTimeout('close', 'deadline', options.deadline)
 }
 
-/** Stops all actors, and closes their resources. Resolves with the error to report if a hook was cut off. */
+/** Stops all actors, and closes their resources. Resolves with the error to report if anything was cut off. */
 export async function stopActors(core: SupervisionThread, ending: Ending): Promise<CloseIncomplete | undefined> {
   const close = new Close(core, ending)
   const hadHooks = close.hasHooks
-  if (ending.finishesJobs) await Promise.all([close.finishSteps(), new Close(core, ending).finishJobs()])
-  else if (hadHooks) await close.finishSteps()
+  // Services end meanwhile, so that a handler's send recalls them. Only then do they read their channels to the end.
+  const others = ending.finishesJobs
+    ? [new Close(core, ending).finishSteps(), new Close(core, ending).finishJobs()]
+    : []
+  // After a leave no actor has a message, and no frame passes any more.
+  if (!core.phase.isRetired) await close.finishMessages(Promise.all(others))
+  await Promise.all(others)
+  if (!ending.finishesJobs && (hadHooks || close.hasHooks)) await close.finishSteps()
   await close.finishShields()
   if (hadHooks || close.hasHooks) await close.stopHooked()
   else await close.finishCalls()
   await close.finish()
   const unnamed = hadHooks || close.hasHooks ? await close.cutOff('all') : 0
+  const unhandled = await close.reportDropped()
   await close.closeResources()
   const actors = ending.cutOff
   if (actors.length + unnamed === 0) return undefined
-  return new CloseIncomplete(describeCutOff(actors, unnamed), actors, unnamed)
+  return new CloseIncomplete(describeCutOff(actors, unnamed, unhandled), actors, unnamed)
 }
 
 const MAX_ACTORS_IN_MESSAGE = 10
 
-function describeCutOff(actors: readonly CutOff[], unnamed: number): string {
+function describeCutOff(actors: readonly CutOff[], unnamed: number, unhandled: number): string {
   const names = actors
     .slice(0, MAX_ACTORS_IN_MESSAGE)
     .map(
@@ -87,10 +106,18 @@ function describeCutOff(actors: readonly CutOff[], unnamed: number): string {
   if (actors.length > names.length) names.push(`${actors.length - names.length} more`)
   if (unnamed > 0) names.push(`${unnamed} on threads that were blocked or lost`)
   const count = actors.length + unnamed
-  const advice = 'pass a longer deadline, or find out what their stopping hooks wait for'
+  const advice =
+    unhandled === 0
+      ? 'pass a longer deadline, or find out what their stopping hooks wait for'
+      : `${unhandled === 1 ? '1 earlier message was' : `${unhandled} earlier messages were`} not handled; pass a longer deadline, or drain: false to abandon them`
   return `close: ${count === 1 ? '1 actor was' : `${count} actors were`} cut off: ${names.join(', ')}; ${advice}`
 }
 
+/** When a step of the stage `messages` gives up, and after which silence it no longer waits for a thread. */
+interface MessageLimits {
+  readonly isLate: () => boolean
+  readonly blockedMs: number
+}
 type GivesUp = (waitedMs: number, waiting: readonly number[]) => boolean
 
 /** Runs stages on the threads that live when it is made. Once a leave is overtaken, they reject with SystemClosed. */
@@ -122,6 +149,91 @@ export class Close {
   /** True if a living thread has not even answered in the time that it gets to cut off its hooks. */
   get hasSilentThread(): boolean {
     return [...this.#silentMs].some(([thread, ms]) => ms > CUT_OFF_TIMEOUT_MS && !this.#core.peers.hasLost(thread))
+  }
+
+  /**
+   * Lets all actors handle the messages that wait or are in transit. After those and after `work`, which may send more,
+   * they handle what has been caused.
+   */
+  async finishMessages(work?: Promise<unknown>): Promise<void> {
+    if (this.#ending.messages !== 'handle') return
+    const { platform } = this.#core
+    const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
+    const until = platform.now() + messagesMs
+    const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
+    const [hasStalled] = await Promise.all([this.#handleEarlier({ isLate, blockedMs }), work])
+    const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)
+    if (!hasStalled) await this.#handleCaused({ isLate: () => platform.now() >= causedUntil, blockedMs })
+    const withinMs = Math.min(STALL_TIMEOUT_MS, until - platform.now())
+    await this.#step({ stage: 'deliver', withinMs }, { isLate: () => platform.now() >= until, blockedMs })
+    for (const thread of this.threads.filter(thread => this.#areSilent([thread], blockedMs)))
+      this.#warnOfBlocked(thread)
+    this.#stalledMs = Math.max(0, ...this.#silentMs.values())
+  }
+  /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */
+  async #handleEarlier(limits: MessageLimits): Promise<boolean> {
+    for (let moves = 0; moves < MAX_HOPS; moves++) {
+      for (let hops = 0, before = NaN, turns = 0; hops < MAX_HOPS && turns !== before; hops++) {
+        before = turns
+        turns = await this.#messageStep('passOn', limits)
+      }
+      const moved = await this.#messageStep('handle', limits)
+      if (moved === 0 || limits.isLate()) break
+    }
+    return limits.isLate()
+  }
+  /** A message may reach an actor that a step has left behind, so only a step without any turn shows that none is left. */
+  async #handleCaused(limits: MessageLimits): Promise<void> {
+    for (let steps = 0, before = NaN; !limits.isLate(); steps++) {
+      const turns = await this.#messageStep('settle', limits)
+      if (turns === before) return
+      before = turns
+      if (steps > 1) await this.#core.sleep(Math.min(steps / 4, MAX_SETTLE_PAUSE_MS))
+    }
+  }
+  /** Resolves with the sum of the threads' results. */
+  async #messageStep(step: 'passOn' | 'handle' | 'settle', limits: MessageLimits): Promise<number> {
+    // A spawn or a move may have started a thread on demand.
+    this.threads.push(...this.#ending.threads().filter(thread => !this.threads.includes(thread)))
+    const threads = this.threads.filter(thread => !this.#areSilent([thread], limits.blockedMs))
+    if (threads.length > 1) {
+      // A blocked thread holds up the flush of every other.
+      const isOver: GivesUp = () => limits.isLate() || threads.some(one => this.#areSilent([one], limits.blockedMs))
+      await this.#ask(threads, { stage: 'flush', threads }, isOver)
+    }
+    return [...(await this.#step({ stage: 'messages', step }, limits)).values()].reduce((sum, one) => sum + one, 0)
+  }
+  /** A blocked thread gets the request too, but is not awaited. It may yet report which messages it has left. */
+  #step(request: CloseRequest, { isLate, blockedMs }: MessageLimits): Promise<Map<number, number>> {
+    const blocked = this.threads.filter(thread => this.#areSilent([thread], blockedMs))
+    for (const thread of blocked) this.#send(thread, request).catch(() => {})
+    const threads = this.threads.filter(thread => !blocked.includes(thread))
+    return this.#ask(threads, request, (_, waiting) => isLate() || this.#areSilent(waiting, blockedMs))
+  }
+  #warnOfBlocked(thread: number): void {
+    const text = `thread ${thread} is blocked, so the shutdown goes on without the messages that may wait there`
+    if (!this.#core.peers.hasLost(thread))
+      this.#core.emit('log', { actor: 'shutdown', level: 'warn', text, data: undefined })
+  }
+  /** Logs what the actors have dropped, and records those that have left earlier messages. Resolves with their number. */
+  async reportDropped(): Promise<number> {
+    if (this.#ending.messages === 'drop') return 0
+    const threads = this.#responsive
+    const answers = await this.#ask<Leftovers>(
+      threads,
+      { stage: 'dropped' },
+      (waitedMs, waiting) =>
+        this.#areSilent(waiting, Math.min(CUT_OFF_TIMEOUT_MS, this.#times.totalMs)) || waitedMs >= CUT_OFF_TIMEOUT_MS,
+    )
+    logDropped(
+      this.#core,
+      'shutdown',
+      [...answers.values()].flatMap(([dropped]) => dropped),
+    )
+    const unhandled = [...answers.values()].flatMap(([, actors]) => actors)
+    const known = new Set(this.#ending.cutOff.map(({ actor }) => actor))
+    for (const [cutOff] of unhandled) if (!known.has(cutOff.actor)) this.#ending.cutOff.push(cutOff)
+    return unhandled.reduce((sum, [, count]) => sum + count, 0)
   }
 
   /** Lets the steps of workflows end while all actors that they may call still serve. */

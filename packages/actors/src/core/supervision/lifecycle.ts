@@ -17,7 +17,7 @@ import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
 import { type OnFault, type Started, stateOf, type Stopping, type Supervision } from '../behaviors/definition.ts'
-import { isDispatcher, dispatcher } from '../behaviors/dispatcher.ts'
+import { dispatcher } from '../behaviors/dispatcher.ts'
 import {
   ActorStopped,
   InvalidCall,
@@ -30,6 +30,7 @@ import {
 } from '../errors.ts'
 import { expire } from './expired-turns.ts'
 import { decideIdleStop } from './idle.ts'
+import { drainTree, needsDrain } from './orderly-stop.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
 import { watchForDoubledGoroutines } from './started-goroutines.ts'
@@ -59,8 +60,8 @@ function proceed(cell: Cell): void {
   if (status === 'waiting' && cell.state === NO_STATE && extra?.stop?.isImmediate)
     beginStopping(cell, 'stopped', undefined)
   if (status !== 'placed') return
-  const isUnwanted = extra?.stop?.isImmediate || (extra?.stop?.drains && !cell.mailbox?.count)
-  if (isUnwanted || threadOf(cell).closeStages.refusesStart(cell)) beginStopping(cell, 'stopped', undefined)
+  if (extra?.stop?.isImmediate || threadOf(cell).closeStages.refusesStart(cell))
+    beginStopping(cell, 'stopped', undefined)
   else start(cell, 'spawned')
 }
 
@@ -321,7 +322,7 @@ export function reportUnhandledRejection(core: SupervisionThread, reason: unknow
 //   its children stopped. Anything that the hook starts is ended after it.
 // - No message is dropped silently. Queued messages are reported as undeliverable.
 // - A goroutine is interrupted at once. An actor finishes its turn first.
-/** Stops the actor after its current turn, or after its mailbox; `done` is called when it has stopped. */
+/** Stops the actor after its current turn, or with `drain` after its messages; `done` is called when it has stopped. */
 export function requestStop(cell: Cell, drain: boolean, done?: () => void): void {
   if (cell.status === 'stopped') return done?.()
   const core = threadOf(cell)
@@ -329,17 +330,20 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   if (core.handoffs.departures.defers(cell, () => void stopElsewhere(cell, drain, done))) return
   const isStopping = cell.status === 'stopping'
   if (!isStopping) cell.loaded?.mayEnd?.(cell, 'stop')
+  const drains = drain && !isStopping && (cell.extra?.stop !== undefined || needsDrain(cell))
   const extra = cell.ensureExtra()
   const stop = extra.ensureStop()
   if (done !== undefined) (stop.onStopped ??= []).push(done)
   if (isStopping) return
-  if (drain) stop.drains = true
-  else {
-    stop.isImmediate = true
-    extra.run?.interrupt()
+  if (drains) {
+    if (stop.drains || stop.isImmediate) return
+    stop.drains = true
+    return void drainTree(cell).then(() => requestStop(cell, false))
   }
+  stop.isImmediate = true
+  extra.run?.interrupt()
   // Between two incarnations there is no turn to wait for.
-  if (cell.status === 'waiting' && cell.state === NO_STATE && !drain) beginStopping(cell, 'stopped', undefined)
+  if (cell.status === 'waiting' && cell.state === NO_STATE) beginStopping(cell, 'stopped', undefined)
   // If the actor's handler is running right now, the request is handled when that turn ends.
   else if (cell.turn !== core.spare) core.scheduler.enqueue(cell)
 }
@@ -364,8 +368,8 @@ async function stopElsewhere({ core, address }: Cell, drain: boolean, done: (() 
  */
 function attend(cell: Cell): boolean {
   const extra = cell.extra!
-  const { mailbox } = cell
   const { hasRareFields } = extra
+  extra.owed?.onChange()
   if (hasRareFields && extra.onRoom !== undefined && hasRoom(cell)) {
     const { onRoom } = extra
     extra.onRoom = undefined
@@ -378,9 +382,7 @@ function attend(cell: Cell): boolean {
   extra.attention =
     stop !== undefined || isDeparting || extra.onRoom !== undefined || extra.leased || settling !== undefined
   const inTurn = cell.turn !== undefined || (extra.concurrentTurns?.size ?? 0) > 0
-  // A dispatcher's open turn may wait for the notice of a child's end, so its drain goes on taking notices.
-  const isDrained = stop?.drains && !(inTurn && isDispatcher(cell.loaded!.behavior)) && extra.isDrained(mailbox)
-  if (!stop?.isImmediate && !isDrained) {
+  if (!stop?.isImmediate) {
     if (isDeparting && !inTurn && threadOf(cell).handoffs.departures.depart(cell)) return true
     if (!inTurn && settling?.holdsTurns() === true) return true
     return extra.leased && !threadOf(cell).leaseGate.allows(cell)
@@ -414,7 +416,8 @@ export function waitForRoom({ id }: Address, cell: Cell | undefined): Promise<vo
 
 export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   if (cell.status === 'stopping' || cell.status === 'stopped') return
-  const { handoffs, checkpoints, phase } = threadOf(cell)
+  const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
+  if (cell.extra !== undefined || cell.turn !== undefined) closeStages.dropped.onStopping(cell)
   if (!phase.isStaying) noteCutHolder(cell, why)
   handoffs.departures.ended(cell)
   checkpoints.gone(cell)
@@ -533,9 +536,10 @@ function stopChildren(cell: Cell, then: () => void): void {
       core.stop(child, false).then(childStopped, childStopped)
     }
   } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
-  const drain = extra.stop?.drains === true && !extra.stop.isImmediate && isDispatcher(cell.loaded!.behavior)
-  for (const child of children) requestStop(child, drain, childStopped)
-  for (const child of away) core.stop(child, drain).then(childStopped, childStopped)
+  // The drain of the tree has covered all children but those on nodes of 0.8.0.
+  const drains = (child: Address): boolean => extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child)
+  for (const child of children) requestStop(child, false, childStopped)
+  for (const child of away) core.stop(child, drains(child)).then(childStopped, childStopped)
 }
 
 /** Reports a stopping actor's queued messages as undeliverable. Timer calls and notices are dropped silently. */

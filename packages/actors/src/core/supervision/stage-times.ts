@@ -5,6 +5,7 @@
 //   time that earlier stages have not used.
 // - Each stage leaves time for the later ones, and those that save data get a minimum even after the deadline.
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../resources.ts'
+import { STALL_TIMEOUT_MS } from './orderly-stop.ts'
 import { workLimitOf } from './settling.ts'
 import { CLOSE_GRACE_MS } from './shutdown.ts'
 
@@ -31,6 +32,11 @@ export interface StageTimes {
     /** When it gives up on the close, if a function `after` must still run. */
     readonly closeLimitMs: number
   }
+  /** What the messages from before the shutdown get. Infinity unless the deadline is firm. */
+  readonly messagesMs: number
+  /** How long those wait for a thread that does not answer, and for a node to confirm that it has sent its own. */
+  readonly blockedMs: number
+  readonly transitMs: number
   /** How long a drain waits for work that a cut can abort, and for promises and turns, which it cannot. */
   readonly workMs: number
   readonly promisesMs: number
@@ -68,8 +74,6 @@ export interface StageTimes {
   readonly channelsMs: number
 }
 
-/** Without a deadline, this bounds the steps of workflows, a time without progress, and the wait for the store. */
-const STALL_TIMEOUT_MS = 10_000
 /** A thread that has not answered for this long counts as blocked. Its open turns can end or be revoked before that. */
 export const ANSWER_TIMEOUT_MS = CLOSE_GRACE_MS + 1_000
 /** The least time for the last stage and for closing resources, so that stores can flush. */
@@ -79,6 +83,7 @@ export const MIN_STEP_MS = 1_000
 /** The least time for the store, so that a batch in flight can end. */
 export const MIN_STORE_MS = 250
 const MIN_JOBS_MS = 100
+const MAX_TRANSIT_MS = 2_000
 const MAX_CALLS_MS = 2_000
 const MAX_CHANNELS_MS = 2_000
 const OVERTIME_MS = 3_000
@@ -101,6 +106,9 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
       leaveLimitMs: (shutdownMs + leftMs) / 2,
       closeLimitMs: leftMs * (15 / 16),
     },
+    messagesMs: totalMs * 0.8,
+    blockedMs: Math.min(ANSWER_TIMEOUT_MS, totalMs / 2),
+    transitMs: Math.min(MAX_TRANSIT_MS, totalMs / 4),
     workMs: workLimitOf(leftMs),
     promisesMs: leftMs === Infinity ? workLimitOf(leftMs) : leftMs * 0.9,
     jobsMs: Math.max(workLimitOf(leftMs), isFirm ? MIN_JOBS_MS : CLOSE_GRACE_MS),

@@ -9,7 +9,9 @@ import type { CloseRequest, CloseStages } from './close-stages.ts'
 import type { TroupeError } from '../errors.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import type { Replacements } from '../peers/replacements.ts'
+import type { NodeInfo } from '../peers/node-settings.ts'
 import type { Cut } from './cuts.ts'
+import type { TreeWait } from './orderly-stop.ts'
 
 export interface SupervisionThread extends ChannelThread {
   readonly core: SupervisionThread
@@ -78,7 +80,12 @@ export interface SupervisionThread extends ChannelThread {
   readonly nodes: ChannelThread['nodes'] & {
     /** True if any node has been lost or has left. */
     readonly someGone: boolean
+    /** The threads of other nodes that this one has had to do with. */
+    readonly met: readonly number[]
+    readonly hosting: readonly NodeInfo[]
+    infoOf(thread: number): NodeInfo | undefined
   }
+  readonly stalls: ChannelThread['stalls'] & { isBlocked(thread: number): boolean }
   readonly takeover: ChannelThread['takeover'] & {
     /** True if the lost thread never read the ask with this number, so its handler cannot have run. */
     isUnread(number: number): boolean
@@ -114,6 +121,9 @@ interface SupervisionCalls {
   hasWork(address: Address): Promise<boolean>
   /** Returns those of the ask numbers that still wait for a reply on the asking thread. Used by idle checks. */
   openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]>
+  /** Waits for the messages of an actor and its descendants (orderly-stop.ts), unless its node is too old for that. */
+  passOver(address: Address, wait: TreeWait): Promise<number>
+  canPassOver(address: Address): boolean
   /** Runs one stage of the system's close on another thread of this node. */
   close(thread: number, request: CloseRequest): Promise<unknown>
   /**

@@ -33,7 +33,7 @@ const NAMES = [
   'leftBehind', 'lostTree', 'usedChannels', 'drainChannels',
   'moveKeys', 'keyBatch', 'bypass', 'movedKeys',
   'stageInputs', 'stageAtWork', 'stageStalled', 'endService',
-  'probeCycle', 'breakCycle',
+  'probeCycle', 'breakCycle', 'passOver',
 ] as const
 export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES

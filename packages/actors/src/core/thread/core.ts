@@ -21,6 +21,7 @@ import type { Cell } from '../turns/cell.ts'
 import { unlink } from '../turns/extra.ts'
 import { Shedder } from '../turns/overload/shedder.ts'
 import { DeadLetters, type DeadReason, type Undelivered } from '../actors/dead-letters.ts'
+import { watchForCycle } from '../goroutines/task-cycle.ts'
 import { Directory } from '../turns/directory.ts'
 import { lifecycle } from '../supervision/lifecycle.ts'
 import { CloseStages } from '../supervision/close-stages.ts'
@@ -241,7 +242,8 @@ export class Core extends Messaging implements BalanceThread {
   stop(address: Address, drain: boolean, by?: LiveActor): Promise<void> {
     if (by === undefined) return awaited(this, this.calls.stop(address, drain))
     const thread = this.routes.threadIdOf(address)
-    return this.calls.stop(address, drain).then(() => this.calls.afterMessagesFrom(thread, by as Cell))
+    const stopped = this.calls.stop(address, drain).then(() => this.calls.afterMessagesFrom(thread, by as Cell))
+    return drain ? watchForCycle(by as Cell, 'stop()', stopped, () => [address]) : stopped
   }
   /** Moves an actor, wherever it is; rejects with MoveFailed, ActorStopped, ThreadLost or SystemClosed. */
   move(address: Address, to: number, within = this.limits.askDeadline): Promise<void> {
@@ -263,7 +265,7 @@ export class Core extends Messaging implements BalanceThread {
     const meant = userTargetOf(this, to, this.platform.methods.text(head >> METHOD_SHIFT), argument)
     const method = handlerIn(meant.method)
     if (reason !== 'doubt') this.deadLetters.add(to, method, reason, undefined, meant.key)
-    if ((head & ASKED) === 0) return
+    if ((head & ASKED) === 0) return reason === 'stopped' ? this.closeStages.dropped.onTell(to, method) : undefined
     const asker = from as Asker
     const advice = reason === 'expired' ? asker.deadlineAdvice?.() : undefined
     asker.fail(this.failures.undelivered(to, method, reason, 'no', advice))

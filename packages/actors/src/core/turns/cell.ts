@@ -6,7 +6,7 @@
 // - Messages wait in the mailbox, or in the interleaved queue if they may run during a suspended turn.
 // - The actor's own timers and notices wait in the two system queues, which never refuse an entry.
 // - The cell is in the scheduler's queue exactly when it has something that can run now.
-import type { Address } from '../actors/address.ts'
+import { Address } from '../actors/address.ts'
 import type { Asker, From } from '../actors/ask.ts'
 import { mayBeBackground } from './work/background.ts'
 import { InvalidCall, type TroupeError } from '../errors.ts'
@@ -31,6 +31,8 @@ const MAILBOXES_PER_PROXY = 4
 
 /** The placeholder for a cell's state before its first incarnation, and between two incarnations. */
 export const NO_STATE: unique symbol = Symbol('no state')
+
+const isActor = (from: From): boolean => from instanceof Address || from?.sender !== undefined
 
 export class Cell implements LiveActor {
   readonly core: TurnThread
@@ -126,7 +128,7 @@ export class Cell implements LiveActor {
   /** Queues a user message, subject to the mailbox's limits. The argument must already be this actor's copy. */
   accept(head: number, from: From, argument: unknown, bytes: number): void {
     const { extra, loaded } = this
-    if (this.status === 'stopped' || this.status === 'stopping' || extra?.stop?.drains === true) {
+    if (this.status === 'stopped' || this.status === 'stopping' || (extra?.stop?.drains === true && !isActor(from))) {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
     if (loaded !== undefined && (head & ASKED) !== 0) {

@@ -115,6 +115,7 @@ export class UserTimer extends TimerNode implements SelfCall {
 
   take(): unknown[] {
     this.#waiting = false
+    this.cell.extra!.timerTurns++
     this.cell.extra!.touch()
     if (this.#period === undefined) this.cell.extra!.timers!.delete(this.number)
     return this.#args.map(argument => this.cell.core.copyFor(argument, this.cell))

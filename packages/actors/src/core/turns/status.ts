@@ -47,7 +47,9 @@ export function setStatus(cell: Cell, to: Status): void {
   const { status, extra } = cell
   if (!NEXT_STATUSES[status].includes(to)) throw new Error(`${cell.address.id} cannot go from ${status} to ${to}`)
   ;(cell as { status: Status }).status = to
-  if (extra?.statusChange === undefined) return
+  if (extra === undefined) return
+  extra.owed?.onChange()
+  if (extra.statusChange === undefined) return
   extra.statusChange.resolve()
   extra.statusChange = undefined
 }

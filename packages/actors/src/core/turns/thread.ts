@@ -48,6 +48,7 @@ export interface TurnThread extends ActorThread {
   readonly stateChecks: ActorThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   readonly closeStages: {
     trackShields(cell: Cell, isOpen: boolean): void
+    readonly dropped: { onTell(group: string, method: string): void }
     readonly recalls: { recallReader(sender: Cell, chan: object): void; isOnCall(cell: Cell): boolean }
   }
   /** The work that is under way on this thread. Its actors may have moved since. */

@@ -61,7 +61,7 @@ export function run(cell: Cell): void {
     queue.take(turn)
     turn.bytes = waitingBytes - queue.bytes
     if (extra !== undefined) {
-      if (extra.stop !== undefined && extra.stop.owedCalls > 0) extra.stop.owedCalls--
+      extra.owed?.onTaken(queue)
       extra.endNotices?.taken(queue)
     }
     core.scheduler.begins(turn.head)
@@ -409,9 +409,10 @@ export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error
   const to = group === undefined ? address.id : [group, argument[0] as string].filter(Boolean).join('/')
   const name = routedCall(argument).handler
   const key = extra?.group === undefined ? String(argument[0]) || undefined : extra.group.userKey(String(argument[0]))
-  if (error === undefined || (error instanceof Refusal && error.code === 'closing'))
+  if (error === undefined || (error instanceof Refusal && error.code === 'closing')) {
+    core.closeStages.dropped.onTell(to, name)
     core.deadLetters.add(to as ActorId, name, 'stopped', undefined, key)
-  else
+  } else
     core.deadLetters.add(
       to as ActorId,
       name,

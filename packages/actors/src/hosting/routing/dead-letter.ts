@@ -17,6 +17,7 @@ export function deadLetter(
   givenUp?: GiveUpDetails,
   key?: string,
 ): void {
-  const { deadLetters, groups } = receiver(by).core
+  const { closeStages, deadLetters, groups } = receiver(by).core
+  if (reason === 'stopped') closeStages.dropped.onTell(to, method)
   deadLetters.add(to as ActorId, method, reason, givenUp, key ?? groups.keyIn(to))
 }

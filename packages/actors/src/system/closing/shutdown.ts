@@ -1,16 +1,17 @@
 // The one sequence that ends a system, real or simulated: for `close`, `leave`, a signal and an expulsion.
 //
-//   leave:  steps end, actors move ─▶ jobs, copies end ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
-//   close:  steps, jobs end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ channels ─▶ threads ─▶ links, store
+//   leave:  steps end, actors move ─▶ messages, jobs, copies end ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
+//   close:  messages, steps, jobs end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ channels ─▶ threads ─▶ links, store
 //
 // Invariants:
 // - The deadline becomes a point in time once, and all stages share it (core/supervision/stage-times.ts).
 // - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
-// - Supervised goroutines finish their jobs in a leave and after a signal. A plain close and an idle exit stop them at once.
+// - Messages are handled and jobs are finished, unless the program abandons them or the node is expelled.
 // - Whatever a stage has cut off is reported once, by the close.
 import { checkOptions } from '../../client/check-options.ts'
 import { drainChannels } from '../../core/channels/moves/drain.ts'
 import {
+  awaitMessagesInTransit,
   type Drained,
   drainNode,
   drainOrder,
@@ -100,14 +101,16 @@ export class Shutdown {
   }
 
   async leave(options: CloseOptions = {}): Promise<Drained> {
-    checkOptions('leave', options, ['deadline'])
+    checkOptions('leave', options, ['deadline', 'drain'])
+    checkOptions('leave', { drain: options.drain }, { drain: 'boolean' })
     const { deadline = LEAVE_TIMEOUT_MS } = options
     const isFirm = options.deadline !== undefined || this.cluster === undefined
-    return await (this.#leaving ??= this.#leave(this.#deadlineIn(timeToMove('leave', deadline), isFirm)))
+    const ms = timeToMove('leave', deadline)
+    return await (this.#leaving ??= this.#leave(this.#deadlineIn(ms, isFirm), messagesFor(options.drain, ms)))
   }
   /** A leave without its close, for a process that must exit on time. Its moves end early, after `moveMs`. */
   handOver(ms: number, moveMs: number): Promise<Drained> {
-    return this.#handOver(this.#deadlineIn(ms), this.#deadlineIn(moveMs).at)
+    return this.#handOver(this.#deadlineIn(ms), this.#deadlineIn(moveMs).at, 'handle')
   }
 
   close(options: CloseOptions = {}): Promise<void> {
@@ -117,11 +120,12 @@ export class Shutdown {
       return Promise.reject(error)
     }
     const { deadline = this.cluster?.isExpelled ? EXPELLED_CLOSE_TIMEOUT_MS : undefined } = options
-    return (this.#closing ??= this.#close(this.#deadlineIn(deadline ?? 0, deadline !== undefined)))
+    const messages = messagesFor(options.drain, deadline)
+    return (this.#closing ??= this.#close(this.#deadlineIn(deadline ?? 0, deadline !== undefined), messages))
   }
   /** Closes the system. The error of an earlier `close` is ignored, because its caller has received it. */
-  dispose(): Promise<void> {
-    return this.#closing?.catch(() => {}) ?? this.close()
+  dispose(options?: CloseOptions): Promise<void> {
+    return this.#closing?.catch(() => {}) ?? this.close(options)
   }
   /** Closes an expelled node. The program has made no call that could reject, so an error becomes an event. */
   closeExpelled(): Promise<void> {
@@ -130,23 +134,23 @@ export class Shutdown {
     )
   }
 
-  async #leave(deadline: Deadline): Promise<Drained> {
+  async #leave(deadline: Deadline, messages: Ending['messages']): Promise<Drained> {
     let drained: Drained = { moved: 0, left: [] }
     try {
-      if (this.cluster !== undefined) drained = await this.#handOver(deadline, deadline.at)
+      if (this.cluster !== undefined) drained = await this.#handOver(deadline, deadline.at, messages)
     } catch (error) {
-      if (!this.isClosing) await (this.#closing = this.#close(deadline))
+      if (!this.isClosing) await (this.#closing = this.#close(deadline, messages))
       throw error
     }
-    await (this.#closing ??= this.#close(deadline, this.cause !== 'idle'))
+    await (this.#closing ??= this.#close(deadline, messages))
     return drained
   }
 
-  #handOver(deadline: Deadline, movesEnd: number): Promise<Drained> {
+  #handOver(deadline: Deadline, movesEnd: number, messages: Ending['messages']): Promise<Drained> {
     return (this.#handingOver ??= this.#asLeavingNode('leave', async cluster => {
       const drained = await leaveNode(
         this.#core,
-        this.#ending(deadline, this.cause !== 'idle', () => this.isClosing),
+        this.#ending(deadline, messages, () => this.isClosing),
         movesEnd,
         this.#core.platform.node?.dataDir === undefined ? undefined : ms => this.#finishCopies(ms),
       )
@@ -185,7 +189,7 @@ export class Shutdown {
     })
   }
 
-  async #close(deadline: Deadline, isGraceful = this.cause === 'signal'): Promise<void> {
+  async #close(deadline: Deadline, messages: Ending['messages']): Promise<void> {
     const core = this.#core
     const process = this.#process
     core.goroutines.spread.spare.placeAll()
@@ -193,14 +197,17 @@ export class Shutdown {
     const delivered = process.beginClose?.()
     if (delivered !== undefined) await withTimeout(core, stageTimes(deadline, core.platform.now()).totalMs, delivered)
     process.stopReplacingThreads()
-    const finishesJobs = isGraceful && !core.closeStages.endsJobs && this.cluster?.isExpelled !== true
-    let incomplete = await stopActors(
-      core,
-      this.#ending(deadline, finishesJobs, () => false),
+    const ending = this.#ending(
+      deadline,
+      this.cluster?.isExpelled && messages === 'handle' ? 'drop and log' : messages,
+      () => false,
     )
-    if (process.usesStore()) incomplete = await drainStore(core, process.threads(), deadline, incomplete)
     const isMember = this.cluster?.isExpelled === false && this.#handingOver === undefined
-    if (isMember && core.nodes.others.length > 0) await handOverAtClose(core, process.threads(), deadline)
+    if (isMember && core.nodes.others.length > 0) await awaitMessagesInTransit(core, ending)
+    let incomplete = await stopActors(core, ending)
+    if (process.usesStore()) incomplete = await drainStore(core, process.threads(), deadline, incomplete)
+    if (isMember && !this.cluster!.isExpelled && core.nodes.others.length > 0)
+      await handOverAtClose(core, process.threads(), deadline)
     rejectAsks(core)
     await core.offloads.close()
     await process.endThreads(THREAD_EXIT_TIMEOUT_MS)
@@ -214,13 +221,15 @@ export class Shutdown {
   #deadlineIn(ms: number, isFirm = true): Deadline {
     return { at: this.#core.platform.now() + ms, isFirm }
   }
-  #ending(deadline: Deadline, finishesJobs: boolean, isOvertaken: () => boolean): Ending {
+  #ending(deadline: Deadline, messages: Ending['messages'], isOvertaken: () => boolean): Ending {
     const { threads, hooksOn, actorsOn, onActorsStopped } = this.#process
     const onWorkCut = (): void => void (this.hasCutWork = true)
     return {
       onWorkCut,
       deadline,
-      finishesJobs,
+      messages,
+      // An idle process has no job, only services that wait.
+      finishesJobs: messages === 'handle' && this.cause !== 'idle' && !this.#core.closeStages.endsJobs,
       threads,
       hooksOn,
       actorsOn,
@@ -230,6 +239,9 @@ export class Shutdown {
     }
   }
 }
+
+const messagesFor = (drain = true, deadline?: number): Ending['messages'] =>
+  !drain ? 'drop' : deadline === 0 ? 'drop and log' : 'handle'
 
 /** Programs compute a deadline from the time that is left. They must still leave if it has passed. */
 function timeToMove(call: string, deadline: number): number {

@@ -79,12 +79,12 @@ export interface Clustered extends NodeMaintenance {
    */
   drain(options?: { deadline?: number }): Promise<Drained>
   /**
-   * Drains this node, leaves the cluster and closes the system. Actors that could not move end. `deadline` is for all
+   * Drains this node, leaves the cluster and closes the system. Actors that could not move end as in `close`. `deadline` is for all
    * of that, `stopping` hooks included. By default it is 30,000 ms, and longer while hooks keep ending. Rejects with
    * CloseIncomplete as `close` does.
-   * Outside a cluster it lets supervised goroutines finish their job, and closes. A second call returns the result of the first.
+   * Outside a cluster it only closes. A second call returns the result of the first.
    */
-  leave(options?: { deadline?: number }): Promise<Drained>
+  leave(options?: { deadline?: number; drain?: boolean }): Promise<Drained>
   /** All nodes of the cluster, this one first. Empty if this process is no node. */
   nodes(): Member[]
   /** The status of this node in the cluster, for readiness and liveness probes. It returns at once, from memory. */

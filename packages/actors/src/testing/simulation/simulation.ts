@@ -210,7 +210,7 @@ export async function runWorld<T>(
       return await run(latest.sim, latest.world)
     })
     scheduler.disturber = undefined
-    await scheduler.go(async () => await latest.sim[Symbol.asyncDispose]())
+    await scheduler.go(async () => await (latest.sim as unknown as SimulatedSystem).dispose({ drain: false }))
     if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
@@ -363,8 +363,12 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   async close(options?: CloseOptions): Promise<void> {
     if (!this.#hasCrashedOpen) await trackWait('the close of the system', this.#shutdown.close(options))
   }
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#world.store.hasCrashed) await trackWait('the close of the system', this.#shutdown.dispose())
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.dispose()
+  }
+  /** The end of a test passes `options`, as it has no use for the messages that are left. */
+  async dispose(options?: CloseOptions): Promise<void> {
+    if (!this.#world.store.hasCrashed) await trackWait('the close of the system', this.#shutdown.dispose(options))
   }
 
   get trace(): string {

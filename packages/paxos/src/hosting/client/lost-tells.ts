@@ -26,9 +26,13 @@ export function rejectCall(ctx: ProxyContext, call: Partial<PendingWrite>, error
     report(ctx, call, 'lost', { detail: error.message, ran: error.ran })
 }
 
+/** The sender of a numbered tell repeats it, so it is not lost with the proxy. */
+export const isPendingTell = ({ reply, command, isNumbered }: Partial<PendingWrite>): boolean =>
+  reply === undefined && command !== undefined && isNumbered !== true
+
 type Letter = Parameters<typeof deadLetter>
 function report(ctx: ProxyContext, call: Partial<PendingWrite>, reason: Letter[3], givenUp: Letter[4]): void {
-  if (call.reply !== undefined || call.command === undefined || call.isNumbered === true) return
-  const command = unseal(ctx, call.command) as Command
+  if (!isPendingTell(call)) return
+  const command = unseal(ctx, call.command!) as Command
   if (command[0] === 'call') deadLetter(ctx, ctx.state.group, command[1], reason, givenUp)
 }

@@ -62,5 +62,5 @@ export async function stopReplicas(state: RegistryState, test: (spec: ReplicaSpe
   const { running } = state
   const replicas = [...running.values()].flatMap(members => [...members.values()].filter(({ seat }) => test(seat)))
   for (const { seat } of replicas) if (!seat.isDurable) (state.deletedFounders ??= new Set()).add(seat.founders[0]!)
-  await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))
+  await Promise.allSettled(replicas.map(({ ref }) => ref.stop({ drain: false })))
 }

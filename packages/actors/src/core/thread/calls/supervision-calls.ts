@@ -6,6 +6,7 @@ import { watched } from '../../supervision/death-watch.ts'
 import { endChildren } from '../../supervision/dependents.ts'
 import { hasWork, stopIfIdle } from '../../supervision/idle.ts'
 import { isAlive, stopped, fault } from '../../supervision/lifecycle.ts'
+import type { TreeWait } from '../../supervision/orderly-stop.ts'
 import type { Cell } from '../../turns/cell.ts'
 import type { Ended } from '../../turns/self-calls.ts'
 import { byAll, type CalledThread, endedSchema, endingCall, list, cellOf } from '../call-schemas.ts'
@@ -13,6 +14,11 @@ import { byAll, type CalledThread, endedSchema, endingCall, list, cellOf } from 
 export const supervisionCalls = {
   stop: endingCall(
     byAll(['ref', 'flag'], (core, [ref, drain]: [ActorRef, boolean]) => stopped(cellOf(core, ref), drain)),
+  ),
+  passOver: endingCall(
+    byAll(['ref', { oneOf: ['handled', 'idle'] }], (core, [ref, wait]: [ActorRef, TreeWait]) =>
+      core.calls.passOver(ref.address, wait),
+    ),
   ),
   hasWork: byAll(['ref'], (core, [ref]: [ActorRef]) => {
     const cell = cellOf(core, ref)

@@ -1,0 +1,76 @@
+// The default of `ref.stop()`: an actor and its descendants handle their messages before any of them stops.
+//
+// Invariants:
+// - The earlier messages are handled from the top of the tree down, so a child's include what its parent has passed on.
+// - The whole tree serves until it is quiet, or the time for caused messages is over. So a parent gets its children's
+//   last results, and can answer them.
+// - A tree that has nothing to do stops in the same step.
+import type { Cell } from '../turns/cell.ts'
+import { countTurns, isBusy, OwedMessages } from '../turns/queues/owed-messages.ts'
+import { openTurns } from '../turns/turn.ts'
+import { withTimeout } from '../timeout.ts'
+import { threadOf } from './thread.ts'
+
+/** Without a deadline, this bounds a time without progress, the steps of workflows, and the wait for the store. */
+export const STALL_TIMEOUT_MS = 10_000
+/** What the messages get that earlier ones have caused. Actors may tell each other for ever. */
+export const CAUSED_MESSAGES_MS = 5_000
+
+/** What a pass over a tree waits for at each actor: the messages that wait there now, or until it has nothing to do. */
+export type TreeWait = 'handled' | 'idle'
+
+/** Lists an actor and its local descendants, parents first. It is iterative, as a tree may be deeper than the stack. */
+export function treeOf(top: Cell): Cell[] {
+  const tree: Cell[] = []
+  for (const left = [top]; left.length > 0;) {
+    const cell = left.pop()!
+    tree.push(cell)
+    for (let child = cell.extra?.firstChild; child !== undefined; child = child.olderSibling) left.push(child)
+  }
+  return tree
+}
+
+/** True unless the actor and all its descendants are known to have nothing to do. */
+export function needsDrain(top: Cell): boolean {
+  const mayHaveWork = (cell: Cell): boolean => isBusy(cell) || Boolean(cell.extra?.remoteChildren?.size)
+  if (top.extra?.run !== undefined) return false
+  return top.extra?.firstChild === undefined ? mayHaveWork(top) : treeOf(top).some(mayHaveWork)
+}
+
+/** Resolves when the tree has handled its messages, and those that these cause. */
+export async function drainTree(top: Cell): Promise<void> {
+  let turns = await passOver(top, 'handled')
+  let isLate = false
+  const settle = async (): Promise<void> => {
+    // A message may reach an actor that a pass has left behind, so only a pass without any turn shows a quiet tree.
+    for (let before = -1; turns !== before && !isLate; turns = await passOver(top, 'idle')) before = turns
+  }
+  await withTimeout(top.core, CAUSED_MESSAGES_MS, settle())
+  isLate = true
+}
+
+/** Waits for each actor of a tree, level by level. Resolves with their `countTurns`. */
+export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
+  const { calls } = threadOf(top)
+  const away: Promise<number>[] = []
+  let turns = 0
+  for (let level = [top]; level.length > 0; level = level.flatMap(({ extra }) => extra!.children())) {
+    const owed = level.map(cell => [cell, OwedMessages.of(cell)] as const).filter(([cell]) => isBusy(cell))
+    await Promise.all(owed.map(([cell, one]) => (wait === 'idle' ? one.idle() : handledOrStalled(cell, one))))
+    turns += countTurns(level)
+    for (const cell of level) {
+      if (cell.status === 'moved') away.push(calls.passOver(cell.address, wait))
+      else for (const child of cell.extra!.remoteChildren?.values() ?? []) away.push(calls.passOver(child, wait))
+    }
+  }
+  return (await Promise.all(away)).reduce((sum, count) => sum + count, turns)
+}
+
+/** An open turn is no stall, as it has a time limit of its own, and a stop waits for it anyway. */
+async function handledOrStalled(cell: Cell, owed: OwedMessages): Promise<void> {
+  const handled = owed.handled().then(() => true)
+  for (let before = -1; before !== owed.progress || openTurns(cell).length > 0;) {
+    before = owed.progress
+    if (await withTimeout(cell.core, STALL_TIMEOUT_MS, handled)) return
+  }
+}

@@ -1,0 +1,171 @@
+// Tracks the messages that an actor must handle before an orderly end: a stop, a close or a leave.
+//
+// Invariants:
+// - Only the messages that wait at a `mark` are owed, so the wait for them ends under any traffic.
+// - Timers are never owed, and their turns do not make an actor busy, as a periodic timer would never let it end.
+// - Every wait ends when its actor stops or moves.
+import { Address } from '../../actors/address.ts'
+import type { Asker } from '../../actors/ask.ts'
+import { traitsOf } from '../../behaviors/traits.ts'
+import { ASKED, TIMED } from '../../frames/message.ts'
+import type { Cell } from '../cell.ts'
+import { UserTimer } from '../self-calls.ts'
+import { openTurns, type Turn } from '../turn.ts'
+import { managesOwnWork } from '../work/under-way.ts'
+import type { Mailbox } from './mailbox.ts'
+
+/** True if the actor passes messages on to others, as a proxy, a shard or the router of a pool does. */
+export const isRouter = ({ loaded, extra }: Cell): boolean => loaded?.isRouter === true || extra?.group !== undefined
+
+/** False for goroutines, and for the other parts of a host, whose protocols repeat a message that is lost. */
+export function hasUsersMessages(cell: Cell): boolean {
+  if (cell.extra?.run !== undefined) return false
+  const traits = traitsOf(cell.address.protocol)
+  return isRouter(cell) || (traits?.internal ?? traits?.resumesWork) !== true
+}
+
+/**
+ * Counts the turns that these actors have begun, apart from those of timers. The count is NaN while one is busy, so two
+ * equal counts show that all were quiet in between.
+ */
+export const countTurns = (cells: readonly Cell[]): number =>
+  cells.reduce((sum, cell) => sum + (isBusy(cell) ? NaN : cell.turns - (cell.extra?.timerTurns ?? 0)), 0)
+
+/** True if the actor has a message to handle, or may still get or send one because of an earlier turn. */
+export function isBusy(cell: Cell): boolean {
+  if ((cell.mailbox ?? cell.turn ?? cell.extra) === undefined || isGone(cell)) return false
+  const hasWork =
+    waitingIn(cell).some(count => count > 0) ||
+    openTurns(cell).some(turn => !isOfTimer(turn)) ||
+    heldBy(cell) > 0 ||
+    cell.extra?.transactions?.isStored === false ||
+    awaitsPipe(cell)
+  return hasWork && hasUsersMessages(cell)
+}
+/** A pipe of `started` does not count, as it may listen for as long as the actor lives. */
+function awaitsPipe(cell: Cell): boolean {
+  const work = cell.extra?.pipes?.size ? cell.extra.underWay?.entries.values() : undefined
+  return work?.some(one => one.kind === 'piped promise' && !one.isBegunByStarted) === true && !managesOwnWork(cell)
+}
+const isGone = ({ status }: Cell): boolean => status === 'stopping' || status === 'stopped' || status === 'moved'
+/** Also true for the turn of a watch. */
+const isOfTimer = ({ head }: Turn): boolean => (head & TIMED) !== 0
+
+const queuesOf = ({ mailbox, extra }: Cell): (Mailbox | undefined)[] => [
+  mailbox,
+  extra?.interleavedQueue,
+  extra?.systemQueue,
+  extra?.interleavedSystemQueue,
+]
+/** The length of each queue. One that has only timers counts as empty. */
+const waitingIn = (cell: Cell): number[] =>
+  queuesOf(cell).map(
+    (queue, at) => (at < 2 || queue?.some(call => !(call instanceof UserTimer)) ? queue?.count : 0) ?? 0,
+  )
+
+/** How many messages a router has taken, and not passed on yet. */
+function heldBy({ extra, address, state, status }: Cell): number {
+  const count = extra?.group !== undefined && status === 'running' ? traitsOf(address.protocol)?.heldTells : undefined
+  return (extra?.parked?.count ?? 0) + (count?.(state as never) ?? 0)
+}
+
+export class OwedMessages {
+  readonly #cell: Cell
+  /** For each of `queuesOf`: how many of its first entries are owed. */
+  #queued = [0, 0, 0, 0]
+  /** How many of the messages that a router holds are owed, and how many it held at the last look. */
+  #held = 0
+  #lastHeld = 0
+  /** The turns of the owed messages have serial numbers above the first, up to the last. */
+  #firstTurn = 0
+  #lastTurn = 0
+  #change: PromiseWithResolvers<void> | undefined = undefined
+  /** Grows while the owed messages become fewer. */
+  progress = 0
+  /** Set when the actor stops: how many owed messages it has left. */
+  #dropped: number | undefined = undefined
+
+  constructor(cell: Cell) {
+    this.#cell = cell
+  }
+  static of(cell: Cell): OwedMessages {
+    return (cell.ensureExtra().owed ??= new OwedMessages(cell))
+  }
+
+  /** Resolves when the messages that wait now are handled. A turn that is open already is not awaited. */
+  async handled(): Promise<void> {
+    const cell = this.#cell
+    this.#queued = waitingIn(cell)
+    this.#firstTurn = this.#lastTurn = cell.turns
+    this.#held = this.#lastHeld = heldBy(cell)
+    await this.#until(() => this.#countQueued(4) === 0 && !openTurns(cell).some(turn => this.#isOwed(turn)))
+    // A router may have taken the owed messages only to hold them.
+    this.#held = this.#lastHeld = heldBy(cell)
+    await this.#until(() => this.#countHeld() === 0)
+  }
+  idle(): Promise<void> {
+    return this.#until(() => !isBusy(this.#cell))
+  }
+  async #until(isDone: () => boolean): Promise<void> {
+    const cell = this.#cell
+    while (!isGone(cell) && (cell.status === 'leaving' || !isDone())) {
+      const { promise } = (this.#change ??= Promise.withResolvers())
+      cell.extra!.attention = true
+      if (cell.extra!.transactions?.isStored === false) cell.extra!.transactions.whenStored(() => this.onChange())
+      await promise
+    }
+  }
+
+  /** Called after the actor's turns, and when its status changes. */
+  onChange(): void {
+    this.#change?.resolve()
+    this.#change = undefined
+  }
+  onTaken(queue: Mailbox): void {
+    const at = queuesOf(this.#cell).indexOf(queue)
+    if (this.#queued[at] === 0) return
+    this.#queued[at]!--
+    this.#lastTurn = this.#cell.turns + 1
+    this.progress++
+  }
+  /** Called before the actor's queues are emptied. */
+  onStopping(): void {
+    this.#dropped = this.unhandled
+  }
+
+  /** How many owed messages have not begun. An ask whose caller has stopped waiting does not count. */
+  get unhandled(): number {
+    const cell = this.#cell
+    if (isGone(cell)) return this.#dropped ?? 0
+    let count = this.#countQueued(2) + this.#countHeld() + openTurns(cell).filter(isUnroutedTell).length
+    const isExpired = (ask: Asker): boolean => ask.settled || ask.until <= cell.core.platform.now()
+    for (const [at, queue] of queuesOf(cell).slice(0, 2).entries()) {
+      if (!queue?.asks) continue
+      queue.some((_, from, index) => {
+        if (index < this.#queued[at]! && from !== undefined && !(from instanceof Address) && isExpired(from)) count--
+        return false
+      })
+    }
+    return count
+  }
+
+  /** Counts the owed entries of the first `queues`. Entries may also leave a queue without a turn, as when it overflows. */
+  #countQueued(queues: number): number {
+    this.#queued = queuesOf(this.#cell).map((queue, at) => Math.min(this.#queued[at]!, queue?.count ?? 0))
+    return this.#queued.slice(0, queues).reduce((sum, count) => sum + count)
+  }
+  /** A router passes on the oldest messages first, so each decrease is that of owed ones. */
+  #countHeld(): number {
+    const held = heldBy(this.#cell)
+    const passed = Math.min(this.#held, Math.max(0, this.#lastHeld - held))
+    this.#lastHeld = held
+    this.progress += passed
+    return (this.#held -= passed)
+  }
+  #isOwed(turn: Turn): boolean {
+    return turn.serial <= this.#lastTurn && (turn.serial > this.#firstTurn || isUnroutedTell(turn))
+  }
+}
+
+const isUnroutedTell = (turn: Turn): boolean =>
+  isRouter(turn.cell) && (turn.head & ASKED) === 0 && (turn.fate ?? turn.after) === undefined && !isOfTimer(turn)

@@ -1,0 +1,254 @@
+// A close, a leave, a signal and a stop handle the messages that were sent before them, wherever those wait.
+import { after, behavior, type Context, CloseIncomplete, node, pool, type Ref, select, thread } from '@troupe/actors'
+import { persistent } from '@troupe/actors/persistent'
+import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { replicated } from '@troupe/paxos'
+import { sharded } from '@troupe/ring'
+import { beforeEach, describe, expect, test } from 'vitest'
+
+/** What the actors have handled, in order. */
+let done: number[] = []
+beforeEach(() => void (done = []))
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, n) => n)
+const sorted = (): number[] => done.toSorted((a, b) => a - b)
+const pause = (ms: number): Promise<unknown> => select({ late: after(ms) })
+function warningsOf(sim: Simulation): string[] {
+  const texts: string[] = []
+  sim.on('log', ({ text }) => texts.push(text))
+  return texts
+}
+
+interface Peer {
+  tell: { bounce(back: Peer, left: number): void }
+}
+export const worker = behavior(import.meta, {
+  name: 'worker',
+  state: () => ({}),
+  handlers: {
+    work: (_ctx, n: number, ms = 100): Promise<void> => pause(ms).then(() => void done.push(n)),
+    async bounce(ctx, back: Peer, left: number): Promise<void> {
+      await pause(10)
+      done.push(left)
+      if (left > 0) back.tell.bounce(ctx.self, left - 1)
+    },
+    pipe: (ctx, n: number, ms: number): void => ctx.pipe(pause(ms), 'piped', n),
+    piped: (_ctx, n: number): void => void done.push(n),
+  },
+})
+type Worker = Ref<typeof worker>
+
+export const front = behavior(import.meta, {
+  name: 'front',
+  state: () => ({ child: undefined as Worker | undefined }),
+  handlers: {
+    hire(ctx, on: Parameters<Context['moveTo']>[0]): void {
+      ctx.state.child = ctx.spawn(worker, undefined, { on })
+    },
+    work: (ctx, n: number): void => ctx.state.child!.tell.work(n),
+    bounce: (ctx, _back: Peer, left: number): void => ctx.state.child!.tell.bounce(ctx.self, left),
+  },
+})
+export const tally = behavior(import.meta, {
+  name: 'tally',
+  state: () => ({}),
+  handlers: { work: (_ctx, n: number): void => void (done.includes(n) || done.push(n)) },
+})
+
+type Send = (n: number) => void
+const keysOf =
+  (group: { at(key: string): Worker }): Send =>
+  n =>
+    group.at(`key ${n % 2}`).tell.work(n)
+const sendTo =
+  (ref: { tell: { work(n: number): void } }): Send =>
+  n =>
+    ref.tell.work(n)
+async function withChild(sim: Simulation, on = thread(2)): Promise<Ref<typeof front>> {
+  const ref = await sim.spawn(front, undefined, { on: thread(1) })
+  await ref.ask.hire(on)
+  return ref
+}
+
+/** Each backlog takes longer than caused messages get. */
+const RECEIVERS: Record<string, (sim: Simulation) => Promise<Send>> = {
+  'an actor of the main thread': async sim => sendTo(await sim.spawn(worker, undefined, { on: thread(0) })),
+  'an actor of another thread': async sim => sendTo(await sim.spawn(worker, undefined, { on: thread(1) })),
+  'an actor that is moving': async sim => {
+    const ref = await sim.spawn(worker, undefined, { on: thread(1) })
+    return n => void (ref.tell.work(n), n === 5 && sim.sleep(300).then(() => ref.move(thread(2))))
+  },
+  'the members of a pool': async sim => sendTo(await sim.spawn(pool(worker, { size: 2 }))),
+  'sleeping keys': async sim => keysOf(await sim.spawn(sharded(worker))),
+  'sleeping persistent keys': async sim => keysOf(await sim.spawn(sharded(persistent(worker)))),
+  'a replicated actor': async sim => sendTo(await sim.spawn(replicated(tally, { replicas: 1, durable: false }))),
+}
+const ENDS: Record<string, (sim: Simulation) => Promise<unknown>> = {
+  close: sim => sim.close(),
+  leave: sim => sim.leave(),
+  SIGTERM: async sim => expect(await sim.sigterm()).toBe(0),
+}
+
+describe.each(Object.keys(ENDS))('%s', end => {
+  test.each(Object.keys(RECEIVERS))('handles the backlog of %s', async receiver => {
+    const run = async (sim: Simulation): Promise<void> => {
+      const warnings = warningsOf(sim)
+      await sim.leaveOnSignal()
+      upTo(140).forEach(await RECEIVERS[receiver]!(sim))
+      await ENDS[end]!(sim)
+      expect([sorted(), warnings]).toEqual([upTo(140), []])
+      done = []
+    }
+    await simulate(1, run)
+    await simulateNodes(2, cluster => run(cluster.system('a')), { nodes: 1, threads: 2 })
+  })
+
+  test('follows a chain of messages across threads, and waits for a pipe', () =>
+    simulate(3, async sim => {
+      await sim.leaveOnSignal()
+      const [a, b] = await Promise.all([1, 2].map(at => sim.spawn(worker, undefined, { on: thread(at) })))
+      a!.tell.bounce(b!, 99)
+      b!.tell.pipe(100, 2_000)
+      await ENDS[end]!(sim)
+      expect(sorted()).toEqual(upTo(101))
+    }))
+
+  test('ends an endless chain after 5 s without an error, and logs what it drops', () =>
+    simulate(4, async sim => {
+      const warnings = warningsOf(sim)
+      await sim.leaveOnSignal()
+      const [a, b] = await Promise.all([1, 2].map(at => sim.spawn(worker, undefined, { on: thread(at) })))
+      a!.tell.bounce(b!, Infinity)
+      for (const n of upTo(3)) b!.tell.pipe(n, 60_000)
+      const begun = sim.now()
+      await ENDS[end]!(sim)
+      expect(sim.now() - begun).toBeGreaterThan(5_000)
+      expect(sim.now() - begun).toBeLessThan(6_000)
+      expect(warnings).toEqual([expect.stringContaining('3 pending pipes (3 for worker.piped)')])
+      expect(warnings[0]).toContain('1 message (1 for worker.bounce)')
+    }))
+})
+
+describe('an earlier message that is left', () => {
+  test('makes close reject with the true count, once its deadline has passed', () =>
+    simulate(5, async sim => {
+      const warnings = warningsOf(sim)
+      upTo(100).forEach(sendTo(await sim.spawn(worker)))
+      const error = (await sim.close({ deadline: 2_000 }).catch((thrown: unknown) => thrown)) as CloseIncomplete
+      expect(error).toBeInstanceOf(CloseIncomplete)
+      expect(error.actors).toMatchObject([{ behavior: 'worker', why: 'unhandled' }])
+      expect(error.message).toContain(`${100 - done.length} earlier messages were not handled`)
+      expect(warnings).toEqual([expect.stringContaining(`${100 - done.length} for worker.work`)])
+    }))
+  test('makes close reject after 10 s without progress', () =>
+    simulate(6, async sim => {
+      warningsOf(sim)
+      const ref = await sim.spawn(worker)
+      for (const [n, ms] of [8_000, 8_000, 25_000, 1].entries()) ref.tell.work(n, ms)
+      await expect(sim.close()).rejects.toThrow('1 earlier message was not handled')
+      expect(done).toEqual([0, 1])
+    }))
+  test('makes SIGTERM exit with 1', () =>
+    simulate(7, async sim => {
+      warningsOf(sim)
+      await sim.leaveOnSignal({ deadline: 3_000 })
+      upTo(100).forEach(sendTo(await sim.spawn(worker)))
+      expect(await sim.sigterm()).toBe(1)
+    }))
+  test.each([
+    [{ drain: false }, 0],
+    [{ deadline: 0 }, 1],
+  ])('is no error with %o', (options, lines) =>
+    simulate(8, async sim => {
+      const warnings = warningsOf(sim)
+      upTo(100).forEach(sendTo(await sim.spawn(worker)))
+      await sim.close(options)
+      expect(done.length).toBeLessThan(2)
+      expect(warnings).toHaveLength(lines)
+    }),
+  )
+})
+
+test('an idle close takes no time to speak of', () =>
+  simulate(
+    9,
+    async sim => {
+      await (await sim.spawn(sharded(worker))).at('a').ask.work(0)
+      const begun = sim.now()
+      await sim.close()
+      expect(sim.now() - begun).toBeLessThan(10)
+    },
+    { latency: 0.05 },
+  ))
+
+test.each([
+  ['sender', 'a'],
+  ['receiver', 'b'],
+])('the close of the node of the %s loses no message in transit', async (_, closing) => {
+  for (const seed of upTo(3)) {
+    done = []
+    await simulateNodes(
+      seed,
+      async cluster => {
+        upTo(80).forEach(sendTo(await cluster.system('a').spawn(worker, undefined, { on: node('b') })))
+        await cluster.system(closing).close()
+        if (closing === 'a') await cluster.system('b').sleep(9_000)
+        expect(done).toEqual(upTo(80))
+      },
+      { nodes: 2 },
+    )
+  }
+})
+
+describe('stop', () => {
+  test.each([1, 2])("handles the backlog of the actor's child on thread %i", at =>
+    simulate(10, async sim => {
+      const ref = await withChild(sim, thread(at))
+      upTo(140).forEach(sendTo(ref))
+      await ref.stop()
+      expect(done).toEqual(upTo(140))
+    }),
+  )
+  test('lets a parent and its child on another node finish their exchange', () =>
+    simulateNodes(11, async cluster => {
+      const ref = await withChild(cluster.system('a'), node('b') as never)
+      ref.tell.bounce(ref, 49)
+      await ref.stop()
+      expect(sorted()).toEqual(upTo(50))
+    }))
+  test("handles a key's backlog that takes longer than an ask", () =>
+    simulate(12, async sim => {
+      const key = (await sim.spawn(sharded(persistent(worker)))).at('a')
+      upTo(140).forEach(sendTo(key))
+      await key.stop()
+      expect(done).toEqual(upTo(140))
+    }))
+  test('refuses later messages from outside actors', () =>
+    simulate(13, async sim => {
+      warningsOf(sim)
+      const ref = await sim.spawn(worker)
+      ref.tell.work(0)
+      const stopped = ref.stop()
+      await expect(ref.ask.work(1)).rejects.toMatchObject({ code: 'stopped' })
+      await stopped
+      expect(done).toEqual([0])
+    }))
+  test('ends an actor that tells itself for ever after 5 s, and logs what it drops', () =>
+    simulate(14, async sim => {
+      const warnings = warningsOf(sim)
+      const ref = await sim.spawn(worker, undefined, { on: thread(0) })
+      ref.tell.bounce(ref, Infinity)
+      const begun = sim.now()
+      await ref.stop()
+      expect(Math.round((sim.now() - begun) / 1_000)).toBe(5)
+      await sim.sleep(1)
+      expect(warnings).toEqual([expect.stringContaining('a stop has dropped 1 message (1 for worker.bounce)')])
+    }))
+  test('with drain: false drops the backlog of the whole tree', () =>
+    simulate(15, async sim => {
+      const ref = await withChild(sim)
+      upTo(100).forEach(sendTo(ref))
+      await ref.stop({ drain: false })
+      expect(done.length).toBeLessThan(3)
+    }))
+})
