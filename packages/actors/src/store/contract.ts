@@ -175,7 +175,7 @@ export interface DeleteMessage {
 export interface FailMessage {
   readonly kind: 'fail'
   readonly name: string
-  /** The total number of failed attempts at this message: at least 1. */
+  /** The total number of failed attempts at this message. With 0 it is only hidden, and does not count as failing. */
   readonly tries: number
   /** The error's text, for operators. The store truncates it, and replaces characters that are not valid text. */
   readonly error: string
@@ -300,8 +300,8 @@ export interface StoreBatch {
 export type BatchResult =
   /** One answer for each operation. `recorded` is false if the batch had nothing to write. */
   | { readonly kind: 'applied'; readonly answers: readonly StoreAnswer[]; readonly recorded: boolean }
-  /** The batch is invalid, so a retry would fail too. The store has written nothing of it. */
-  | { readonly kind: 'rejected'; readonly reason: string }
+  /** The batch is invalid, or needs a damaged page, so a retry would fail too. The store has written nothing of it. */
+  | { readonly kind: 'rejected'; readonly reason: string; readonly isDamage?: true }
   /** The batch has exceeded a limit of time or size, which its parts may keep. It is unknown whether it is stored. */
   | { readonly kind: 'slow'; readonly reason: string }
   /** The store has lost confirmed commits, as when a backup is restored. It has written nothing of this batch. */

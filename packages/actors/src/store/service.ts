@@ -187,7 +187,7 @@ export class StoreService {
     const result = await this.#watched(batch.writer, store => store.exchange(batch))
     if (result.kind === 'applied') this.#count(batch, result, clock.now() - startedAt)
     if (result.kind === 'applied' && batch.isAside) this.#reportBlocked(batch, result)
-    if (result.kind === 'slow') {
+    if (result.kind === 'slow' || (result.kind === 'rejected' && result.isDamage)) {
       this.#totals.failures++
       this.#monitor.delayed(result.reason)
     }
@@ -276,7 +276,9 @@ export class StoreService {
       if (error instanceof InvalidCall) this.#monitor.ignore(call)
       else {
         this.#totals.failures++
-        this.#monitor.failed(call, error.message, error instanceof StoreUnusable)
+        // The damaged page that a query of an open store has met may be the only one.
+        const isLasting = error instanceof StoreUnusable && (query === undefined || this.#store === undefined)
+        this.#monitor.failed(call, error.message, isLasting)
       }
       throw error
     }

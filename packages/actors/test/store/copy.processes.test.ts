@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { StateStore } from '../../src/store/contract.ts'
 import { postgres, sqlite, type StoreDescription } from '../../src/store/description.ts'
+import { backupStore } from '../../src/store/sql/backup.ts'
 import { copyStore } from '../../src/store/sql/copy.ts'
 import { openStore } from '../../src/store/sql/open.ts'
 import { hasPostgres, PostgresServer, viaPort } from '../fixtures/postgres-server.ts'
@@ -52,6 +53,27 @@ describe.skipIf(!hasPostgres)('copyStore', () => {
         expect((await store.rows({ ...other, limit: 9_999 })).items).toEqual(rows)
       })
     }
+  })
+
+  test('restores a backup of PostgreSQL, which shows one moment of a store that is being written', async () => {
+    const [live, saved, restored] = [newStore.postgres(), newStore.sqlite(), newStore.postgres()]
+    const filler = Array.from({ length: 4_500 }, (_, n) => [`filler ${n}`, '0'] as const)
+    let count = 0
+    await using(live, async store => {
+      await writeSample(store)
+      const writer = new Writer(store)
+      const epoch = await writer.commit(other, 0, { state: '0', rows: [...filler, ['last', '0']] })
+      const backup = { isDone: false }
+      const written = backupStore(live, saved.path).finally(() => (backup.isDone = true))
+      while (!backup.isDone) await writer.commit(other, epoch, { state: `${++count}`, rows: [['last', `${count}`]] })
+      await written
+    })
+    expect(await copyStore(saved, restored)).toEqual({ ...SAMPLE, keys: 2, rows: SAMPLE.rows + filler.length + 1 })
+    await using(restored, async store => {
+      const { state } = (await store.peek(other))!
+      expect((await store.rows({ ...other, prefix: 'last', limit: 1 })).items).toEqual([['last', state]])
+      expect(Number(state)).toBeLessThan(count)
+    })
   })
 
   test.each([

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { forkForTest } from '../../../../test/harness/processes.ts'
-import { postgres, sqlite } from '../../src/store/description.ts'
+import { sqlite } from '../../src/store/description.ts'
 import { backupStore } from '../../src/store/sql/backup.ts'
 import { copyStore } from '../../src/store/sql/copy.ts'
 import { openStore } from '../../src/store/sql/open.ts'
@@ -47,7 +47,6 @@ test('processes that start together share one file, are backed up meanwhile, and
   expect(await countIn(backup)).toBeGreaterThanOrEqual(confirmedBefore)
   await expect(backupStore(sqlite(path), backup)).rejects.toThrow('exists already')
   await expect(backupStore(sqlite(`${path}x`), `${backup}x`)).rejects.toThrow('there is no store')
-  await expect(backupStore(postgres('postgres://localhost'), backup)).rejects.toThrow('pg_dump')
   await expect(copyStore(sqlite(path), sqlite(join(folder, 'copy.sqlite')))).rejects.toThrow('in use')
 
   await Promise.all(children.map(child => child.kill()))

@@ -1,13 +1,26 @@
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { StateStore } from '../../src/store/contract.ts'
 import { sqlite } from '../../src/store/description.ts'
 import { INDEX_RETENTION_MS } from '../../src/store/index-contract.ts'
+import { backupStore } from '../../src/store/sql/backup.ts'
 import { openStore } from '../../src/store/sql/open.ts'
 import { SqliteFile } from '../../src/store/sql/sqlite/file.ts'
+import { reasonWithCode } from '../../src/store/sql/sqlite/result-codes.ts'
 import { SQLITE_MIGRATIONS } from '../../src/store/sql/sqlite/schema.ts'
 import { SqliteStore } from '../../src/store/sql/sqlite/sqlite.ts'
 import { commitOf, Writer } from './client.ts'
@@ -83,6 +96,10 @@ describe('its file', () => {
     expect((await openFile()).get('pragma synchronous')).toEqual({ synchronous: 2 })
   })
 
+  test('needs no temporary folder', async () => {
+    expect((await openFile()).get('pragma temp_store')).toEqual({ temp_store: 2 })
+  })
+
   test('of format 1 opens whole', async () => {
     const path = newPath()
     copyFileSync(join(import.meta.dirname, 'format-1.sqlite'), path)
@@ -141,10 +158,114 @@ test('a full disk stores nothing of the batch, and the same batch works later', 
   const epoch = await writer.commit(a, 0, { state: '1' })
   file.database.exec('pragma max_page_count = 1')
   const batch = writer.batch(commitOf(a, epoch, { state: '2', rows: [['large', `"${'x'.repeat(99_999)}"`]] }))
-  await expect(store.exchange(batch)).rejects.toThrow('full')
+  await expect(store.exchange(batch)).rejects.toThrow('SQLITE_FULL')
   expect((await store.peek(a))?.state).toBe('1')
   file.database.exec('pragma max_page_count = 9999')
   expect(await writer.apply(batch)).toEqual([{ kind: 'committed', epoch }])
+})
+
+test('an error names its extended code', () => {
+  const errors = [778, 6410, 1034, 1544, 1].map(errcode => Object.assign(new Error('failed'), { errcode }))
+  expect(errors.map(reasonWithCode)).toEqual([
+    'failed, SQLITE_IOERR_WRITE, code 778',
+    'failed, SQLITE_IOERR_GETTEMPPATH, code 6410',
+    'failed, SQLITE_IOERR_FSYNC, code 1034',
+    'failed, SQLITE_READONLY_DIRECTORY, code 1544',
+    'failed, code 1',
+  ])
+})
+
+test('a damaged page rejects only the batches that need it', async () => {
+  const first = new SqliteStore(await openFile())
+  const { location } = first.info
+  const epoch = await new Writer(first).commit(a, 0, { state: '1', rows: [['long', `"${'#'.repeat(30_000)}"`]] })
+  const long = { ...a, key: 'long' }
+  await new Writer(first).commit(long, 0, { state: `"${'%'.repeat(30_000)}"` })
+  await first.close()
+  const bytes = readFileSync(location)
+  for (const char of '#%') {
+    const page = 4_096 * (Math.ceil(bytes.indexOf(char.repeat(4_000)) / 4_096) + 1)
+    bytes.fill(0, page, page + 4_096)
+  }
+  writeFileSync(location, bytes)
+  const store = new SqliteStore(await openFile(location))
+  const operations = [
+    { kind: 'claim', ...long },
+    commitOf(a, epoch, { state: '2' }),
+    { kind: 'row', ...a, name: 'long' },
+  ] as const
+  const rejected = { kind: 'rejected', reason: expect.stringContaining('SQLITE_CORRUPT') as string }
+  const results = await Promise.all(operations.map(one => store.exchange(new Writer(store).batch(one))))
+  expect([results, await store.peek(a)]).toMatchObject([[rejected, { kind: 'applied' }, rejected], { state: '2' }])
+})
+
+describe.skipIf(process.platform === 'win32')('while it is open', () => {
+  function replace(path: string): void {
+    copyFileSync(path, `${path}.new`)
+    renameSync(`${path}.new`, path)
+  }
+  /** Opens a store that has been closed before, with a backup and a plain copy from earlier times beside it. */
+  async function usedStore(): Promise<[SqliteStore, commit: () => Promise<number>]> {
+    const path = newPath()
+    for (const key of ['x', 'y']) {
+      const earlier = new SqliteStore(await openFile(path))
+      await new Writer(earlier).commit({ ...a, key }, 0, { state: '0' })
+      await earlier.close()
+      if (key === 'x') copyFileSync(path, `${path}.copy`)
+    }
+    await backupStore(sqlite(path), `${path}.backup`)
+    const store = new SqliteStore(await openFile(path))
+    const writer = new Writer(store)
+    const epoch = await writer.commit(a, 0, { state: '1' })
+    return [store, () => writer.commit(a, epoch, { state: '2' })]
+  }
+
+  test.each<[string, (path: string) => void]>([
+    [' has been deleted', path => rmSync(path)],
+    ['-wal has been deleted', path => rmSync(`${path}-wal`)],
+    ['-shm has been deleted', path => rmSync(`${path}-shm`)],
+    [' has been replaced', replace],
+    ['-wal has been replaced', path => replace(`${path}-wal`)],
+    [' has been overwritten', path => copyFileSync(`${path}.backup`, path)],
+    [' has been overwritten', path => copyFileSync(`${path}.copy`, path)],
+    [' has been overwritten', path => truncateSync(path)],
+    ['-wal has been overwritten', path => truncateSync(`${path}-wal`)],
+  ])('nothing is confirmed or read once store%s (%#)', async (what, change) => {
+    const [store, commit] = await usedStore()
+    change(store.info.location)
+    await expect(commit()).rejects.toThrow(`.sqlite${what}`)
+    await expect(store.peek(a)).rejects.toMatchObject({ code: 'store-unusable' })
+  })
+
+  test('the commits in a deleted log are saved to the main file', async () => {
+    const [{ info }, commit] = await usedStore()
+    rmSync(`${info.location}-wal`)
+    await expect(commit()).rejects.toThrow('deleted')
+    copyFileSync(info.location, `${info.location}.after`)
+    expect(await new SqliteStore(await openFile(`${info.location}.after`)).peek(a)).not.toBeNull()
+  })
+
+  test('what other connections do is no loss, nor is the end of a link', async () => {
+    const [{ info }, commit] = await usedStore()
+    const link = newPath()
+    symlinkSync(info.location, link)
+    const other = new Writer(new SqliteStore(await openFile(link)))
+    rmSync(link)
+    for (const key of ['pragma wal_checkpoint(passive)', 'vacuum', 'pragma wal_checkpoint(truncate)']) {
+      execute(info.location, key)
+      expect(Math.min(await commit(), await other.commit({ ...a, key }, 0, { state: '1' }))).toBeGreaterThan(0)
+    }
+  })
+})
+
+test('with a release of SQLite whose checkpoints race with writers, the store runs them itself', async () => {
+  const versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, sqlite: '3.47.2' })
+  const file = await openFile().finally(() => versions.mockRestore())
+  const writer = new Writer(new SqliteStore(file))
+  for (let key = 0; key < 12; key++)
+    await writer.commit({ ...a, key: `${key}` }, 0, { state: `"${'x'.repeat(2 ** 20)}"` })
+  expect(file.get('pragma wal_autocheckpoint')).toEqual({ wal_autocheckpoint: 0 })
+  expect(statSync(`${file.path}-wal`).size).toBeLessThan(6 * 2 ** 20)
 })
 
 test("a write waits for another connection's lock, while reads and empty sweeps go on", async () => {

@@ -1,4 +1,4 @@
-// Takes a backup of a SQLite store while nodes write to it.
+// Takes a backup of a store while nodes write to it. The backup is a SQLite store, also that of PostgreSQL.
 //
 // Invariants:
 // - The backup is the store as of one commit, in a single file that needs no write-ahead log.
@@ -7,52 +7,74 @@
 import { lstat, open } from 'node:fs/promises'
 import { toNamespacedPath } from 'node:path'
 import { dataPath } from '../../disk/data-path.ts'
-import { InvalidCall } from '../../core/errors.ts'
+import { InvalidCall, TroupeError } from '../../core/errors.ts'
 import { writeFromDraft } from '../../disk/copied-files.ts'
-import type { StoreDescription } from '../description.ts'
+import type { PostgresDescription, StoreDescription } from '../description.ts'
+import { StoreUnavailable } from '../errors.ts'
+import { sqliteSide } from './copy-sides.ts'
+import { copySnapshot } from './copy.ts'
 import { SqliteFile } from './sqlite/file.ts'
+import { isFailedRead, reasonWithCode } from './sqlite/result-codes.ts'
 
 /** Makes the backup copy all pages in one step, from one snapshot. A write between steps would restart it. */
 const PAGES_PER_STEP = 2 ** 31 - 1
+/** Marks a file as one without a log, which SQLite can read on a read-only disk. A draft is synced once, at its end. */
+const WITHOUT_LOG = 'pragma journal_mode = memory; pragma synchronous = off'
 
 /**
- * Writes a consistent backup of a SQLite store to a new file, while nodes go on writing. To restore it, stop the nodes,
- * delete the store's `-wal` and `-shm` files, and put the backup in its place. For PostgreSQL, use `pg_dump`.
+ * Writes a store as it is at one moment to a new SQLite file, while nodes go on writing. To restore it, stop the nodes,
+ * delete the store's `-wal` and `-shm` files, and put the backup in its place. For PostgreSQL, use `copyStore`.
  */
 export async function backupStore(store: StoreDescription, file: string): Promise<void> {
-  if ((store as StoreDescription | undefined)?.kind !== 'sqlite' || !('path' in store)) {
-    throw new InvalidCall('backupStore takes a store from sqlite(path); for PostgreSQL, use pg_dump')
-  }
+  const kind: unknown = (store as StoreDescription | undefined)?.kind
+  if (kind !== 'sqlite' && kind !== 'postgres')
+    throw new InvalidCall('backupStore takes a store: sqlite(path) or postgres(url)')
   const path = dataPath('backupStore:', file)
   if (await lstat(path).catch(() => undefined))
     throw new InvalidCall(`backupStore: ${path} exists already; name a new file`)
-  const source = await SqliteFile.openExisting(dataPath('backupStore:', store.path))
+  const writeDraft = async (draft: string): Promise<void> => {
+    // SQLite would create a file that all users can read
+    const handle = await open(draft, 'wx', 0o600)
+    try {
+      await (store.kind === 'sqlite' ? copyFile(dataPath('backupStore:', store.path), draft) : copyServer(store, draft))
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+  }
+  await writeFromDraft(path, writeDraft).catch((error: unknown) => {
+    if (error instanceof TroupeError) throw error
+    throw new StoreUnavailable(`cannot write the backup ${path}: ${reasonWithCode(error)}`)
+  })
+}
+
+async function copyFile(from: string, draft: string): Promise<void> {
+  const { backup, DatabaseSync } = await import('node:sqlite')
+  const source = await SqliteFile.openExisting(from)
   try {
-    await writeFromDraft(path, draft => writeSnapshot(source, draft))
+    // `backup` runs on another thread, but Node.js before 22.16 lacks it
+    if (backup === undefined) source.run('vacuum into ?', draft)
+    else await backup(source.database, draft, { rate: PAGES_PER_STEP })
   } catch (error) {
-    throw source.explain(error)
+    throw isFailedRead(error) ? source.explain(error) : error
   } finally {
     source.close()
   }
+  const copy = new DatabaseSync(toNamespacedPath(draft))
+  try {
+    // A backup that is copied over the original file has its inode, so only this shows the restore (`SMALL_COUNTER_LIMIT`).
+    copy.exec(`${WITHOUT_LOG}; update store set origin = 'at a backup'`)
+  } finally {
+    copy.close()
+  }
 }
 
-async function writeSnapshot(source: SqliteFile, path: string): Promise<void> {
-  const { backup, DatabaseSync } = await import('node:sqlite')
-  // SQLite would create a file that all users can read
-  const handle = await open(path, 'wx', 0o600)
+async function copyServer(from: PostgresDescription, draft: string): Promise<void> {
+  const file = await SqliteFile.open(draft)
   try {
-    // `backup` runs on another thread, but Node.js before 22.16 lacks it
-    if (backup === undefined) source.run('vacuum into ?', path)
-    else await backup(source.database, path, { rate: PAGES_PER_STEP })
-    // A backup that is copied over the original file has its inode, so only this shows the restore (`SMALL_COUNTER_LIMIT`).
-    const copy = new DatabaseSync(toNamespacedPath(path))
-    try {
-      copy.exec(`update store set origin = 'at a backup'`)
-    } finally {
-      copy.close()
-    }
-    await handle.sync()
+    file.database.exec(`${WITHOUT_LOG}; begin`)
+    await copySnapshot(from, sqliteSide(file))
   } finally {
-    await handle.close()
+    file.close()
   }
 }

@@ -10,7 +10,8 @@ import { type DirectConnection, fileConnection, serverConnection } from './direc
 import { allowPublication, POSTGRES_MIGRATIONS, quoted } from './postgres/schema.ts'
 import { SESSION_REFRESH_MS } from './postgres/session.ts'
 import type { SqlValue } from './queries.ts'
-import { isBusy, SqliteFile } from './sqlite/file.ts'
+import { SqliteFile } from './sqlite/file.ts'
+import { isBusy } from './sqlite/result-codes.ts'
 import { SQLITE_MIGRATIONS } from './sqlite/schema.ts'
 
 /** Each process that uses the store refreshes a `session` row. A row this old belongs to a process that has ended. */
@@ -72,16 +73,26 @@ export async function openSide(
   switch (description.kind) {
     case 'postgres':
       return await postgresSide(description, mustExist)
-    case 'sqlite':
-      return sqliteSide(await SqliteFile[mustExist ? 'openExisting' : 'open'](dataPath('copyStore:', description.path)))
+    case 'sqlite': {
+      const path = dataPath('copyStore:', description.path)
+      return (mustExist ? await backupSide(path) : undefined) ?? sqliteSide(await SqliteFile.open(path))
+    }
   }
+}
+
+/** Opens a store without a log, such as a backup, for reading, as its disk may be read-only. Undefined for any other. */
+async function backupSide(path: string): Promise<CopySide | undefined> {
+  const file = await SqliteFile.openReadOnly(path)
+  if (file.get<{ journal_mode: string }>('pragma journal_mode')!.journal_mode === 'wal') return void file.close()
+  // a node that opens the file needs a log, which this reader's lock prevents
+  return { ...sqliteSide(file), lock: () => file.explained(() => file.database.exec('begin; select 1 from store')) }
 }
 
 function inUse(location: string, note = ''): InvalidCall {
   return new InvalidCall(`copyStore: the store at ${location} is in use; stop its nodes first${note}`)
 }
 
-function sqliteSide(file: SqliteFile): CopySide {
+export function sqliteSide(file: SqliteFile): CopySide {
   return {
     ...fileConnection(file),
     knownFormat: SQLITE_MIGRATIONS.length,

@@ -1,5 +1,5 @@
 // Copies, backups and reads of SQLite files. test/store/copy.processes.test.ts has those with PostgreSQL.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
@@ -72,6 +72,20 @@ test('a backup has everything, and overwrites nothing', async () => {
   await backupStore(from, to.path)
   await expect(backupStore(from, to.path)).rejects.toThrow('exists already')
   await withStore(to, expectSample)
+})
+
+test('a backup needs no log, and a copy from it writes nothing beside it', async () => {
+  const backup = `${from.path}.backup`
+  await backupStore(from, backup)
+  const before = readFileSync(backup)
+  await copyStore(sqlite(backup), to)
+  // byte 18 of the header is 2 in a file that has a log
+  expect([before[18], readFileSync(backup).equals(before)]).toEqual([1, true])
+  await withStore(to, expectSample)
+})
+
+test('a backup that cannot be written names its target', async () => {
+  await expect(backupStore(from, `${from.path}/below`)).rejects.toThrow(`cannot write the backup ${from.path}`)
 })
 
 test('a reader sees one moment of a store that is in use', () =>

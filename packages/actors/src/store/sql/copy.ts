@@ -5,7 +5,7 @@
 // - The target is written in one transaction, so an interrupted copy leaves it empty.
 // - Epochs and message numbers keep growing in the target, which keeps its own id.
 import { InvalidCall } from '../../core/errors.ts'
-import type { StoreDescription } from '../description.ts'
+import type { PostgresDescription, StoreDescription } from '../description.ts'
 import { type CopySide, openSide, type TableRow, type Table, TABLES } from './copy-sides.ts'
 import { Conditions } from './queries.ts'
 
@@ -52,11 +52,7 @@ async function copyBetween(source: CopySide, target: CopySide): Promise<CopyResu
   }
   await source.lock()
   await target.lock()
-  const [stored] = await source.query<{ format: number }>(`select format from ${source.prefix}store`)
-  // a newer format may hold more than this release would copy
-  if (stored!.format > source.knownFormat) {
-    throw new InvalidCall(`copyStore: the store at ${source.location} has a newer format; upgrade Troupe first`)
-  }
+  await checkKnownFormat('copyStore', source)
 
   const counter = await source.counter()
   const [batches] = await source.query<{ sum: number }>(
@@ -75,6 +71,28 @@ async function copyBetween(source: CopySide, target: CopySide): Promise<CopyResu
   // a finished copy commits again, as a synchronous standby may not have confirmed it
   await target.commit(Math.max(counter, await target.counter()), origin)
   return result
+}
+
+/** Copies a PostgreSQL store as it is at one moment, while nodes write to it. `target` is new, and locked. */
+export async function copySnapshot(from: PostgresDescription, target: CopySide): Promise<void> {
+  const source = await openSide({ ...from, migrate: false }, { mustExist: true })
+  try {
+    await source.query('begin isolation level repeatable read read only')
+    await source.query('set local statement_timeout = 0; set local idle_in_transaction_session_timeout = 0')
+    await checkKnownFormat('backupStore', source)
+    for (const table of TABLES) await copyTable(table, source, target)
+    // a sequence is outside of snapshots, so the counter is above all copied numbers
+    await target.commit(await source.counter(), 'at a backup')
+  } finally {
+    source.close()
+  }
+}
+
+/** A newer format may hold more than this release would copy. */
+async function checkKnownFormat(call: string, source: CopySide): Promise<void> {
+  const [stored] = await source.query<{ format: number }>(`select format from ${source.prefix}store`)
+  if (stored!.format > source.knownFormat)
+    throw new InvalidCall(`${call}: the store at ${source.location} has a newer format; upgrade Troupe first`)
 }
 
 async function copyTable(table: Table, source: CopySide, target: CopySide): Promise<void> {

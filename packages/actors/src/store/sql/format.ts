@@ -23,8 +23,11 @@ export function checkFormat(record: StoreRecord | undefined, known: number, loca
   )
 }
 
+/** A part of the store cannot be read. The other parts may be sound. */
+export class StoreDamaged extends StoreUnusable {}
+
 export function damaged(location: string, reason: string): StoreUnusable {
-  return new StoreUnusable(`the store at ${location} is damaged (${reason}); restore it from a backup`)
+  return new StoreDamaged(`the store at ${location} is damaged (${reason}); restore it from a backup`)
 }
 
 export function missing(location: string): StoreUnusable {

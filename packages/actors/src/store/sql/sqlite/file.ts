@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - A transaction is synced before it returns, unless it asks not to be.
+// - Once one of the files has been deleted or replaced, no transaction succeeds any more.
 // - A file that is not a Troupe store is never written.
 // - While another process holds the lock, this one waits with timers, so its thread is not blocked.
 // - No transaction stays open across an await, except in `copyStore` and on a read-only connection.
@@ -17,6 +18,8 @@ import { reasonOf, StoreUnavailable, StoreUnusable } from '../../errors.ts'
 import { pageOf } from '../../pages.ts'
 import { checkFormat, damaged, missing, type StoreRecord } from '../format.ts'
 import { type Database, limited, type PagedSelect, type SqlValue, type Statement } from '../queries.ts'
+import { OpenFiles } from './open-files.ts'
+import { CODES, codeOf, isBusy, reasonWithCode } from './result-codes.ts'
 import { APPLICATION_ID, SQLITE_MIGRATIONS } from './schema.ts'
 
 /** How long a call waits for another process's lock before it fails, and is reported. */
@@ -25,23 +28,17 @@ const LOCK_TIMEOUT_MS = 3_000
 const OPEN_TIMEOUT_MS = 60_000
 /** A write-ahead log that has grown beyond this size is truncated at its next checkpoint. */
 const MAX_IDLE_LOG_BYTES = 64 * 2 ** 20
+/** The size of the log at which SQLite would run a checkpoint by itself. */
+const CHECKPOINT_BYTES = 4 * 2 ** 20
 
-/** SQLite's primary result codes. */
-const CODES = {
-  error: 1,
-  busy: 5,
-  readOnly: 8,
-  corrupt: 11,
-  cannotOpen: 14,
-  protocol: 15,
-  constraint: 19,
-  notADatabase: 26,
+/**
+ * Before these releases, a checkpoint can lose the commit of another connection that restarts the log at that moment:
+ * https://sqlite.org/wal.html#the_wal_reset_bug
+ */
+function hasCheckpointRace(version = '0'): boolean {
+  const isBefore = (fixed: string): boolean => version.localeCompare(fixed, 'en', { numeric: true }) < 0
+  return isBefore(version.startsWith('3.50.') ? '3.50.7' : '3.51.3')
 }
-
-const codeOf = (error: unknown): number => ((error as { errcode?: number }).errcode ?? 0) & 0xff
-export const isBusy = (error: unknown): boolean => codeOf(error) === CODES.busy || codeOf(error) === CODES.protocol
-/** Returns true if a statement has failed because of invalid values, so that a retry cannot succeed. */
-export const isBadValue = (error: unknown): boolean => error instanceof TypeError || codeOf(error) === CODES.constraint
 
 export class SqliteFile implements Database {
   readonly prefix = ''
@@ -50,6 +47,10 @@ export class SqliteFile implements Database {
   /** The store's id, once the file is open. */
   id = ''
   readonly #statements = new Map<string, StatementSync>()
+  readonly #locksCheckpoints = hasCheckpointRace(process.versions['sqlite'])
+  /** Undefined until the file is open for writing. */
+  #files: OpenFiles | undefined
+  #loss: StoreUnusable | undefined
   #isClosed = false
 
   private constructor(path: string, database: DatabaseSync) {
@@ -99,7 +100,10 @@ export class SqliteFile implements Database {
     const { DatabaseSync } = await import('node:sqlite')
     try {
       if (!options.readOnly) createFile(path)
-      return new SqliteFile(path, new DatabaseSync(toNamespacedPath(path), options))
+      const database = new DatabaseSync(toNamespacedPath(path), options)
+      // savepoints and sorts would spill into a temporary folder, which a container may not have
+      database.exec('pragma temp_store = memory')
+      return new SqliteFile(path, database)
     } catch (error) {
       throw cannotOpen(path, error)
     }
@@ -133,7 +137,9 @@ export class SqliteFile implements Database {
   async transaction<T>(mode: 'read' | 'write' | 'unsynced', work: () => T): Promise<T> {
     const attempt = (): T => (mode === 'unsynced' ? this.#unsynced(work) : this.#atomically(mode, work))
     try {
-      return await this.#whenFree(attempt, LOCK_TIMEOUT_MS)
+      const result = await this.#whenFree(attempt, LOCK_TIMEOUT_MS)
+      if (mode !== 'read') this.#afterCommit()
+      return result
     } catch (error) {
       throw this.explain(error)
     }
@@ -170,10 +176,10 @@ export class SqliteFile implements Database {
   /** Turns an error of SQLite into one that names the file. */
   explain(error: unknown): Error {
     if (error instanceof TroupeError) return error
-    if (codeOf(error) === CODES.corrupt) return damaged(this.path, reasonOf(error))
+    if (codeOf(error) === CODES.corrupt) return damaged(this.path, reasonWithCode(error))
     if (codeOf(error) === CODES.notADatabase)
       return foreign(this.path, 'it is no SQLite database, or its header is damaged')
-    return new StoreUnavailable(`the store at ${this.path} has failed: ${reasonOf(error)}`)
+    return new StoreUnavailable(`the store at ${this.path} has failed: ${reasonWithCode(error)}`)
   }
 
   close(): void {
@@ -192,7 +198,8 @@ export class SqliteFile implements Database {
     if (mode !== 'wal') throw new StoreUnusable(`the store at ${this.path} cannot have a log; put it on a local disk`)
     // on macOS only `fullfsync` reaches the disk itself
     this.database.exec('pragma synchronous = full; pragma fullfsync = on')
-    this.database.exec(`pragma journal_size_limit = ${MAX_IDLE_LOG_BYTES}`)
+    if (this.#locksCheckpoints) this.database.exec('pragma wal_autocheckpoint = 0')
+    this.database.exec(`pragma journal_size_limit = ${this.#locksCheckpoints ? CHECKPOINT_BYTES : MAX_IDLE_LOG_BYTES}`)
     if (format < migrations.length) {
       this.#atomically('write', () => {
         // read again under the lock, as another process may have come first
@@ -204,6 +211,11 @@ export class SqliteFile implements Database {
     }
     this.database.prepare('select 1 from actor, entry, receipt, message, writer') // throws if one is missing
     this.id = this.#record()!.id
+    this.#files = new OpenFiles(this.#Database, this.path)
+  }
+
+  get #Database(): typeof DatabaseSync {
+    return this.database.constructor as typeof DatabaseSync
   }
 
   /** Reads the row of the table `store`. Null for an empty database. Throws if the file belongs to another program. */
@@ -212,6 +224,34 @@ export class SqliteFile implements Database {
     if (application === APPLICATION_ID) return this.get('select id, format, oldest_format from store')
     if (application === 0 && this.get('select 1 from sqlite_schema limit 1') === undefined) return null
     throw foreign(this.path, 'it is the database of another program')
+  }
+
+  /** Throws unless a restart would find the commit. */
+  #afterCommit(): void {
+    const files = this.#files!
+    const loss = files.findLoss()
+    // the earlier commits in a deleted log would end with this process
+    const isDue = loss?.isLogDeleted ?? (this.#locksCheckpoints && files.logBytes > CHECKPOINT_BYTES)
+    if (isDue) this.#tryCheckpoint(loss === undefined)
+    if (loss === undefined) return
+    const advice = 'restart this process, and restore a backup first if the data is gone'
+    throw (this.#loss = new StoreUnusable(
+      `${loss.what} while the store was open, so it stores nothing more; ${advice}`,
+    ))
+  }
+
+  /** Copies the log into the main file. With `isLocked`, another connection does so while this one keeps writers out. */
+  #tryCheckpoint(isLocked: boolean): void {
+    const checkpoint = 'pragma checkpoint_fullfsync = on; pragma wal_checkpoint(passive)'
+    let other: DatabaseSync | undefined
+    try {
+      if (!isLocked) return this.database.exec(checkpoint)
+      this.#atomically('write', () => (other = new this.#Database(toNamespacedPath(this.path))).exec(checkpoint))
+    } catch {
+      // the commit itself has succeeded, and the next one tries again
+    } finally {
+      other?.close()
+    }
   }
 
   #unsynced<T>(work: () => T): T {
@@ -245,6 +285,7 @@ export class SqliteFile implements Database {
     const deadline = performance.now() + timeoutMs
     for (;;) {
       if (this.#isClosed) throw new StoreUnavailable('the store is closed')
+      if (this.#loss !== undefined) throw this.#loss
       try {
         return attempt()
       } catch (error) {
@@ -277,7 +318,7 @@ function foreign(path: string, reason: string): StoreUnusable {
 
 function cannotOpen(path: string, error: unknown): StoreUnusable {
   return new StoreUnusable(
-    `cannot open the store at ${path} (${reasonOf(error)}); it must be a file, in a folder that this user can write`,
+    `cannot open the store at ${path} (${reasonWithCode(error)}); it must be a file, in a folder that this user can write`,
   )
 }
 

@@ -3,6 +3,7 @@
 //
 // Invariants:
 // - Writing batches that arrive in one turn of the event loop share a transaction, and are answered after its sync.
+// - A damaged page rejects only the batches that need it, whose writers then halve them.
 // - A sweep or an expiry that finds nothing takes no write lock.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { applyBatch } from '../../batches.ts'
@@ -17,10 +18,12 @@ import {
   WRITER_RETENTION_MS,
 } from '../../contract.ts'
 import { reasonOf, StoreUnavailable } from '../../errors.ts'
+import { StoreDamaged } from '../format.ts'
 import { rowLimit, SqlQueries } from '../queries.ts'
-import { isBadValue, type SqliteFile } from './file.ts'
+import type { SqliteFile } from './file.ts'
 import { SqliteIndex } from './indexes.ts'
 import { SqliteProcesses } from './processes.ts'
+import { isBadValue } from './result-codes.ts'
 import { SqliteTables } from './tables.ts'
 import { Sweep } from '../sweep.ts'
 
@@ -59,14 +62,13 @@ export class SqliteStore extends SqlQueries implements StateStore {
   async exchange(batch: StoreBatch): Promise<BatchResult> {
     const reason = rejectionOf(batch.operations)
     if (reason !== undefined) return { kind: 'rejected', reason }
-    if (!batch.operations.some(({ kind }) => kind === 'commit' || kind === 'claim')) {
-      return await this.#file.transaction('read', () => applyBatch(this.#tables, batch))
+    try {
+      const writes = batch.operations.some(({ kind }) => kind === 'commit' || kind === 'claim')
+      return await (writes ? this.#write(batch) : this.#file.transaction('read', () => applyBatch(this.#tables, batch)))
+    } catch (error) {
+      if (error instanceof StoreDamaged) return { kind: 'rejected', reason: error.message, isDamage: true }
+      throw error
     }
-    const { batches, results } = (this.#next ??= this.#gather())
-    const at = batches.push(batch) - 1
-    const result = (await results)[at]!
-    if (result instanceof Error) throw result
-    return result
   }
 
   sweep(groups: readonly string[], now: number, limit: number): Promise<Page<ActorKey>> {
@@ -88,6 +90,21 @@ export class SqliteStore extends SqlQueries implements StateStore {
 
   async close(): Promise<void> {
     this.#file.close()
+  }
+
+  async #write(batch: StoreBatch): Promise<BatchResult> {
+    const { batches, results } = (this.#next ??= this.#gather())
+    const at = batches.push(batch) - 1
+    let result: BatchResult | Error
+    try {
+      result = (await results)[at]!
+    } catch (error) {
+      // SQLite writes nothing more in a transaction that has met damage, so each batch needs one of its own
+      if (!(error instanceof StoreDamaged) || batches.length === 1) throw error
+      result = await this.#file.transaction('write', () => this.#apply(batch))
+    }
+    if (result instanceof Error) throw result
+    return result
   }
 
   #gather(): { batches: StoreBatch[]; results: Promise<(BatchResult | Error)[]> } {
