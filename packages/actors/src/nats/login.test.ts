@@ -30,6 +30,8 @@ test.each<NatsOptions>([
 ])('printed options show no password: %#', options => {
   const over = nats(options)
   expect(inspect(over)).toContain("login: '***'")
+  const { login } = (JSON.parse(JSON.stringify(over)) as { options: { login: string } }).options
+  expect(() => decodeLogin(login)).toThrow('JSON hides the login')
   expect([inspect(over), inspect(structuredClone(over)), JSON.stringify(over)].join()).not.toContain('made-up-word')
 })
 test.each([

@@ -6,7 +6,7 @@ import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
 import { isPem } from '../core/secret-files.ts'
-import { encodeLogin, type Login, sharedLogin, splitUrl } from './login.ts'
+import { encodeLogin, HIDDEN_LOGIN, type Login, sharedLogin, splitUrl } from './login.ts'
 
 /** The options of `nats`: how a node reaches the servers, and how it authenticates. */
 export interface NatsOptions {
@@ -62,8 +62,10 @@ export function nats(options: NatsOptions): NodeTransport {
     ...(tls !== undefined && { tls: filesOf(tls) }),
     ...(domains !== undefined && { domains: domainsOf(domains) }),
   }
-  Object.defineProperty(settings, Symbol.for('nodejs.util.inspect.custom'), {
-    value: (): NatsSettings => ({ ...settings, ...(settings.login !== undefined && { login: '***' }) }),
+  const hidden = (): NatsSettings => ({ ...settings, ...(settings.login !== undefined && { login: HIDDEN_LOGIN }) })
+  Object.defineProperties(settings, {
+    [Symbol.for('nodejs.util.inspect.custom')]: { value: hidden },
+    toJSON: { value: hidden },
   })
   const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
   return { module: new URL(`./nats-worker${extension}`, import.meta.url).href, options: settings }

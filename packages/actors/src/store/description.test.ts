@@ -1,6 +1,7 @@
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
-import { postgres, sqlite } from './description.ts'
+import { postgres, type PostgresDescription, sqlite } from './description.ts'
+import { parseConnectionString } from './sql/postgres/url.ts'
 
 const url = 'postgres://user:secret@localhost/shop'
 
@@ -19,6 +20,24 @@ test('descriptions are plain data, with their defaults', () => {
 test('a printed description shows no password', () => {
   expect(inspect({ store: postgres(url) })).not.toContain('secret')
   expect(JSON.stringify(postgres('host=h', { password: 'secret' }))).not.toContain('secret')
+})
+
+test.each([
+  url,
+  'postgres://user:a/secret@host/shop',
+  'postgres://host/shop?sslpassword=secret',
+  'postgres://host/shop?pass%77ord=secret',
+  'postgres://host/shop?sslkey=secret',
+  "host=h password = 'secret'",
+])('the JSON of %s hides its secret, and is refused as a store', text => {
+  const json = JSON.stringify(postgres(text))
+  expect(json).not.toContain('secret')
+  expect(() => parseConnectionString((JSON.parse(json) as PostgresDescription).url)).toThrow('pass the URL itself')
+})
+
+test('a description without a secret survives JSON', () => {
+  const store = postgres('postgres://user@host:5432/shop?sslmode=require')
+  expect(JSON.parse(JSON.stringify(store))).toEqual(store)
 })
 
 test.each<[() => unknown, string]>([

@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - A description is validated when it is created, so a mistake shows in the user's own stack trace.
-// - No error quotes a URL, which may contain a password or a key. Nor does `console.log` of a description.
+// - No error quotes a URL, which may contain a password or a key. Nor does the text or JSON of a description.
 import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall } from '../core/errors.ts'
 
@@ -68,6 +68,11 @@ export interface PostgresOptions {
 /** The name of the store in a `dataDir`. */
 export const STORE_FILE = 'store.sqlite'
 
+/** Stands for a URL that may have a secret, where a description is printed. */
+export const HIDDEN_URL = '***'
+/** A password before the host or in a parameter, a key, or an escape that could spell the name of one. */
+const MAY_HAVE_SECRET = /\/\/.*:.*@|password|sslkey|[?&][^=]*%/is
+
 const MAX_LANES = 16
 const MAX_TIMEOUT_MS = 3_600_000
 const OPTIONS = ['schema', 'lanes', 'timeout', 'migrate', 'password', 'ca']
@@ -113,8 +118,10 @@ export function postgres(url: string, options: PostgresOptions = {}): PostgresDe
     ...(password !== undefined && { password: checkPassword(password) }),
     ...(ca !== undefined && { ca: checkCa(ca) }),
   }
-  return Object.defineProperty(description, Symbol.for('nodejs.util.inspect.custom'), {
-    value: (): PostgresDescription => ({ ...description, url: '***' }),
+  const hidden = (): PostgresDescription => ({ ...description, url: HIDDEN_URL })
+  return Object.defineProperties(description, {
+    [Symbol.for('nodejs.util.inspect.custom')]: { value: hidden },
+    toJSON: { value: () => (MAY_HAVE_SECRET.test(url) ? hidden() : { ...description }) },
   })
 }
 

@@ -52,11 +52,12 @@ describe.runIf(hasPostgres)('connecting to PostgreSQL', () => {
     secure.writeFile('server.crt', read('localhost.crt'))
     secure.writeFile('client.crt', read('client.crt'))
     secure.authenticate(`hostnossl all tls,client all reject
-      host all app,tls,rotating all scram-sha-256
+      hostssl all open all reject
+      host all app,tls,rotating,open all scram-sha-256
       host all clear all password
       hostssl all client all cert`)
     await secure.restart({ ssl: 'on', ssl_ca_file: 'client.crt', unix_socket_directories: folder })
-    for (const role of ['app', 'tls', 'rotating', 'clear', 'client'])
+    for (const role of ['app', 'tls', 'rotating', 'clear', 'client', 'open'])
       await sql(secure.url, `create role ${role} superuser login password 'secret'`)
   }, 60_000)
   afterAll(async () => {
@@ -95,12 +96,14 @@ describe.runIf(hasPostgres)('connecting to PostgreSQL', () => {
   }
 
   test.for<[string, string, Record<string, string>?]>([
-    ['//app:secret@$DB?pgbouncer=true&schema=public&connect_timeout=15\n', 'plain'],
+    ['//app:secret@$DB?pgbouncer=true&schema=public&connect_timeout=15\n', 'tls'],
+    ['//tls:secret@$IP', 'tls'],
+    ['//open:secret@$DB', 'plain'],
     ['//app:secret@$DB?sslmode=disable', 'plain', { PGSSLMODE: 'require' }],
     ['//tls:secret@$DB', 'tls', { PGSSLROOTCERT: '$CA' }],
     ['//app:secret@$DB?sslmode=prefer&sslrootcert=pem(localhost.crt)', 'tls'],
     ['//app:secret@$DB?sslmode=require&channel_binding=require&sslrootcert=$CA', 'tls'],
-    ['//app:secret@$DB?channel_binding=prefer&require_auth=scram-sha-256', 'plain'],
+    ['//app:secret@$DB?channel_binding=prefer&require_auth=scram-sha-256', 'tls'],
     ['//app:secret@$IP?sslmode=no-verify', 'tls'],
     ['//app:secret@$IP?sslmode=require&uselibpqcompat=true', 'tls'],
     ['//app:secret@$IP?sslmode=verify-ca&uselibpqcompat=true&sslrootcert=$CA', 'tls'],
@@ -109,13 +112,13 @@ describe.runIf(hasPostgres)('connecting to PostgreSQL', () => {
     ['//client@$DB?sslrootcert=$CA&sslcert=$DIR/client.crt&sslkey=$DIR/locked.key&sslpassword=secret', 'tls'],
     ['//postgres@$SOCKET:$PORT', 'plain'],
     ['///postgres?host=$DIR&port=$PORT&user=app', 'plain'],
-    ['//postgres@localhost:$PLAIN,$DB', 'plain'],
-    ['//postgres@$SOCKET:1,localhost:$PLAIN,$DB?target_session_attrs=read-write', 'plain'],
+    ['//postgres@localhost:$PLAIN,$DB', 'tls'],
+    ['//postgres@$SOCKET:1,localhost:$PLAIN,$DB?target_session_attrs=read-write', 'tls'],
     ["host=localhost port = $PORT user=app password='secret' dbname=postgres sslrootcert=$CA", 'tls'],
-    ['//app@$DB?passfile=$DIR/pgpass', 'plain'],
+    ['//app@$DB?passfile=$DIR/pgpass', 'tls'],
     [
       '//',
-      'plain',
+      'tls',
       { PGHOST: 'localhost', PGPORT: '$PORT', PGUSER: 'app', PGDATABASE: 'postgres', PGPASSWORD: 'secret' },
     ],
   ])('%j connects (%s)', async ([text, transport, variables]) => {
@@ -129,7 +132,7 @@ describe.runIf(hasPostgres)('connecting to PostgreSQL', () => {
       [`//app:secret@$IP?sslmode=${mode}&sslrootcert=$CA`, /host name that the certificate has/],
       [`//postgres@localhost:$PLAIN?sslmode=${mode}`, /sslmode=disable/],
     ]),
-    ['//tls:secret@$DB', /option `ca`/],
+    ['//app:secret@$DB', /option `ca`/, { PGSSLROOTCERT: '$DIR/client.crt' }],
     ['//app:secret@$DB?ssl=true', /option `ca`/],
     ['//app:secret@$DB', /option `ca`/, { PGSSLMODE: 'prefer' }],
     ['//app:secret@$DB?sslrootcert=$DIR/client.crt', /option `ca`/, { PGSSLMODE: 'no-verify' }],

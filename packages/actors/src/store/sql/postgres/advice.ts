@@ -49,3 +49,8 @@ export function adviceFor(code: string, message: string): string | undefined {
 export function demandsTls(message: string): boolean {
   return /pg_hba\.conf|\b(SSL|TLS)\b.* required|sslmode=/i.test(message)
 }
+
+/** True if the server has no TLS, none that this client can use, or no rule that lets this user connect with it. */
+export function refusesTls(code: string, message: string): boolean {
+  return /^(ERR_SSL|EPROTO)/.test(code) || /not support SSL|establishing an SSL|pg_hba\.conf/.test(message)
+}

@@ -39,12 +39,28 @@ test('an authority must be PEM', async () => {
   await expect(connect(`sslrootcert=${encodeURIComponent(import.meta.filename)}`)).rejects.toThrow('has no PEM text')
 })
 
-test('TLS is used once the server demands it, unless it is disabled', async () => {
+test('TLS comes first, unless it is disabled', async () => {
   server.onLogin = ({ ssl }) => ssl || Promise.reject(sqlError('28000', 'no pg_hba.conf entry'))
   await connect()
   await expect(connect('sslmode=disable')).rejects.toThrow('use TLS')
-  expect([usedTls(), server.statements]).toEqual([[false, true, false], []])
+  expect([usedTls(), server.statements]).toEqual([[true, false], []])
 })
+
+test.each([
+  ['', 'The server does not support SSL connections', [true, false]],
+  ['28000', 'no pg_hba.conf entry', [true, false]],
+  ['EPROTO', 'unsupported protocol', [true, false]],
+  ['28P01', 'password authentication failed', [true]],
+  ['ECONNRESET', 'read ECONNRESET', [true]],
+])(
+  'plain text follows only if the server refuses TLS, and the URL does not ask for it: %s %s',
+  async (code, text, tried) => {
+    server.onLogin = ({ ssl }) => ssl && Promise.reject(sqlError(code, text))
+    await connect().catch(() => {})
+    await expect(connect('sslmode=require')).rejects.toThrow(text)
+    expect(usedTls()).toEqual([...tried, true])
+  },
+)
 
 test('a failure with direct TLS names that option, and a closed store connects no more', async () => {
   server.onLogin = () => Promise.reject(sqlError('ECONNRESET'))

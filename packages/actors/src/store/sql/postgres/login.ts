@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net'
 import type { Client, ClientConfig } from 'pg'
 import { reasonOf } from '../../errors.ts'
-import { adviceFor, demandsTls } from './advice.ts'
+import { adviceFor, demandsTls, refusesTls } from './advice.ts'
 import type { ConnectionParameters } from './url.ts'
 
 /** No connection was made. After a failure of the kind `refused`, an operator must act, as the message says. */
@@ -18,8 +18,8 @@ export class ConnectFailure extends Error {
   }
 }
 
-/** The server has refused a connection in plain text. */
-export class PlainTextRefused extends ConnectFailure {}
+/** The server has refused a connection with TLS, and may accept one in plain text. */
+export class TlsRefused extends ConnectFailure {}
 
 /** How a server asks for the password, by the names in `require_auth`. */
 type AuthMethod = 'none' | 'password' | 'md5' | 'scram-sha-256'
@@ -137,10 +137,12 @@ export class Login {
     const reason = reasonOf(error)
     if (!this.#client.ssl && demandsTls(reason)) {
       const advice = 'use TLS, with sslmode=verify-full, or let the server accept this address, user and database'
-      return new PlainTextRefused('refused', `${reason}; ${advice}`)
+      return new ConnectFailure('refused', `${reason}; ${advice}`)
     }
     if (this.#whyStale !== undefined) return new ConnectFailure('unavailable', `${reason}; ${this.#whyStale}`)
-    const advice = adviceFor((error as { code?: string }).code ?? '', reason)
-    return advice ? new ConnectFailure('refused', `${reason}; ${advice}`) : new ConnectFailure('unavailable', reason)
+    const { code = '' } = error as { code?: string }
+    const advice = adviceFor(code, reason)
+    const Failure = this.#client.ssl && refusesTls(code, reason) ? TlsRefused : ConnectFailure
+    return advice ? new Failure('refused', `${reason}; ${advice}`) : new Failure('unavailable', reason)
   }
 }

@@ -8,7 +8,7 @@ import { userInfo } from 'node:os'
 import type { Client, ClientConfig, default as pg } from 'pg'
 import type { PostgresDescription } from '../../description.ts'
 import { reasonOf, StoreUnusable } from '../../errors.ts'
-import { ConnectFailure, Login, type Password, PlainTextRefused } from './login.ts'
+import { ConnectFailure, Login, type Password, TlsRefused } from './login.ts'
 import { passwordInFile, type RotatingPassword, rotatingPasswordOf } from './password.ts'
 import { type TlsMode, tlsModeOf, tlsOptionsOf } from './tls.ts'
 import {
@@ -53,8 +53,6 @@ class Connector implements PostgresServer {
   readonly #ca: string | undefined
   readonly #passwordInUrl: string | undefined
   readonly #rotating: RotatingPassword | undefined
-  /** The hosts that have refused plain text, and then accepted TLS. */
-  readonly #tlsOnly = new Set<Endpoint>()
   /** The host of the last login comes first, so a dead one costs its timeout only once. */
   #endpoints: readonly Endpoint[]
 
@@ -97,17 +95,15 @@ class Connector implements PostgresServer {
   }
 
   async #connectTo(endpoint: Endpoint, timeoutMs: number, signal: AbortSignal): Promise<Client> {
-    const mode = this.#tlsOnly.has(endpoint) ? 'verify-full' : this.#tlsMode
+    const logIn = (mode: TlsMode): Promise<Client> => this.#logIn(endpoint, mode, timeoutMs, signal)
+    if (this.#tlsMode !== 'try' || this.#driver.defaults.ssl) return await logIn(this.#tlsMode)
+    // PostgreSQL has no TLS on a Unix socket
+    if (endpoint.address.startsWith('/')) return await logIn('disable')
     try {
-      return await this.#logIn(endpoint, mode, timeoutMs, signal)
-    } catch (refusal) {
-      if (mode !== 'on-demand' || !(refusal instanceof PlainTextRefused)) throw refusal
-      const client = await this.#logIn(endpoint, 'verify-full', timeoutMs, signal).catch((error: unknown) => {
-        // a server without TLS has refused the address or the user, not the plain text
-        throw reasonOf(error).includes('does not support SSL') ? refusal : error
-      })
-      this.#tlsOnly.add(endpoint)
-      return client
+      return await logIn(this.#parameters.sslrootcert === undefined ? 'no-verify' : 'verify-full')
+    } catch (error) {
+      if (!(error instanceof TlsRefused)) throw error
+      return await logIn('disable')
     }
   }
 
@@ -133,7 +129,7 @@ class Connector implements PostgresServer {
 
   #sslFor(host: string, mode: TlsMode): ClientConfig['ssl'] {
     if (mode === 'disable') return false
-    if (mode === 'on-demand') return this.#driver.defaults.ssl ?? false
+    if (mode === 'try') return this.#driver.defaults.ssl
     // `pg` knows only the address, and the certificate is for the name
     return { ...tlsOptionsOf(mode, this.#parameters, this.#ca), host, ...(isIP(host) === 0 && { servername: host }) }
   }

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { tlsModeOf } from './tls.ts'
 import { parseConnectionString, withEnvironment } from './url.ts'
 
-const STRICTNESS = ['disable', 'on-demand', 'no-verify', 'verify-ca', 'verify-full']
+const STRICTNESS = ['disable', 'try', 'no-verify', 'verify-ca', 'verify-full']
 const MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full', 'no-verify', 'misspelt', '']
 const FILE = encodeURIComponent(import.meta.filename)
 const PARAMETERS = {

@@ -1,17 +1,17 @@
 // Decides from a connection string whether a connection uses TLS, and how it verifies the server.
 //
 // Invariants:
-// - TLS verifies the certificate and the name, unless the string opts out with `no-verify` or `uselibpqcompat`. That is
-//   the rule of `pg`, and stricter than that of `psql`.
-// - A connection that is to use TLS never falls back to plain text.
+// - A string that asks for TLS verifies the certificate and the name, unless it opts out with `no-verify` or
+//   `uselibpqcompat`. That is the rule of `pg`, and stricter than that of `psql`.
+// - Such a connection never falls back to plain text.
 import { readFileSync } from 'node:fs'
 import type { ConnectionOptions, SecureVersion } from 'node:tls'
 import { isPem, whyUnreadable } from '../../../core/secret-files.ts'
 import { reasonOf } from '../../errors.ts'
 import { badUrl, type ConnectionParameters } from './url.ts'
 
-/** `on-demand` is plain text, and `verify-full` for a server that refuses plain text. */
-export type TlsMode = 'disable' | 'on-demand' | 'no-verify' | 'verify-ca' | 'verify-full'
+/** `try` is the default of `psql`: TLS that verifies nothing, or plain text for a server that takes no TLS. */
+export type TlsMode = 'disable' | 'try' | 'no-verify' | 'verify-ca' | 'verify-full'
 
 /** `given` has the string's own parameters, `all` also those of the environment, and `ca` is the option. */
 export function tlsModeOf(given: ConnectionParameters, all: ConnectionParameters, ca: string | undefined): TlsMode {
@@ -38,7 +38,7 @@ function modeInString(given: ConnectionParameters, authority: string | undefined
 
 function modeInEnvironment({ sslmode = 'allow', sslrootcert, channel_binding }: ConnectionParameters): TlsMode {
   if (sslmode === 'disable' || sslmode === 'no-verify') return sslmode
-  return sslmode !== 'allow' || sslrootcert === 'system' || channel_binding === 'require' ? 'verify-full' : 'on-demand'
+  return sslmode !== 'allow' || sslrootcert === 'system' || channel_binding === 'require' ? 'verify-full' : 'try'
 }
 
 /** Returns the options for one connection. It reads the files each time, as they may have been renewed. */
