@@ -68,7 +68,8 @@ const ways: Record<string, () => unknown> = {
     await callAll(16, key => site.page.at(key).ask.post(kb))
   },
   async 'an index build'() {
-    for (; visits[0]! < keys; await sleep(200)) visits[0] = (await countKeys(pages, { where: { visits: 1 } })).count
+    for (; visits[0]! < keys; await sleep(200))
+      visits[0] = (await countKeys(pages, { where: { visits: 1 }, partial: true })).count
   },
   subscriptions: () =>
     callAll(64, async key => {

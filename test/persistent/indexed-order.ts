@@ -21,6 +21,6 @@ export const order = behavior(import.meta, {
   index: ({ total }) => ({ tier: Limits.tierOf(total), lot: generator(total)() }),
   handlers: {
     set: (ctx, total: number) => void (ctx.state.total = total),
-    count: (_ctx, orders: Keyed<unknown>) => countKeys(orders, { where: { tier: 'large' } }),
+    count: (_ctx, orders: Keyed<unknown>) => countKeys(orders, { where: { tier: 'large' }, partial: true }),
   },
 })

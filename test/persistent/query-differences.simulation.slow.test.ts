@@ -58,7 +58,7 @@ async function start(processes: Processes, program: Program, id: number) {
   )
   const system = processes.start()
   const orders = await system.spawn(sharded(order, { shards: 1, init: { total: 0, port: id } as never }))
-  return { system, order, orders, count: () => countKeys(orders, { where: { isLarge: true } }) }
+  return { system, order, orders, count: () => countKeys(orders, { where: { isLarge: true }, partial: true }) }
 }
 
 test.each(Object.entries({ ...SAME_DEFINITION, ...OTHER_DEFINITION }))(

@@ -252,9 +252,9 @@ export class QueryCheck {
     mayBeIncomplete = false,
   ): Promise<void> {
     const isExcused = async (group: Group): Promise<boolean> =>
-      mayBeIncomplete && (await countKeys(group)).incomplete !== undefined
+      mayBeIncomplete && (await countKeys(group, { partial: true })).incomplete !== undefined
     if (!(await isExcused(jobs))) {
-      const { count } = await whenComplete(() => countKeys(jobs, { where: { isLarge: true } }))
+      const { count } = await whenComplete(() => countKeys(jobs, { where: { isLarge: true }, partial: true }))
       assert.equal(count, this.#runs.filter(total => total >= release.large).length, this.#story.join('\n'))
     }
     const index = INDEXES[release.index]!(release.large, release.port)
@@ -268,11 +268,11 @@ export class QueryCheck {
     const query = { where, orderBy, reverse, limit: Math.ceil((rows.length + 1) / this.#pick([1, 3])) }
     const message = [...this.#story, JSON.stringify(query)].join('\n')
     assert.deepEqual(await this.#findAll(orders, query), reverse ? rows.toReversed() : rows, message)
-    assert.equal((await whenComplete(() => countKeys(orders, { where }))).count, rows.length, message)
+    assert.equal((await whenComplete(() => countKeys(orders, { where, partial: true }))).count, rows.length, message)
     this.#compared++
   }
   async #findAll(orders: Group, query: FindOptions): Promise<string[]> {
-    const { items, next } = await whenComplete(() => findKeys(orders, query))
+    const { items, next } = await whenComplete(() => findKeys(orders, { ...query, partial: true }))
     return [
       ...items.map(describeRow),
       ...(next === undefined ? [] : await this.#findAll(orders, { ...query, after: next })),

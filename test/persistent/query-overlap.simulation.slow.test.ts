@@ -29,7 +29,7 @@ test.each([1, 2, 3].flatMap(seed => [3, 7].map(next => [next, seed] as const)))(
         for (let key = 0; key < 6; key++) {
           await running[below(running.length)]!.orders.at(`k${key}`).ask.set((totals[key] = below(10)))
           for (const { orders, large } of running) {
-            const answer = await countKeys(orders, { where: { isLarge: true } })
+            const answer = await countKeys(orders, { where: { isLarge: true }, partial: true })
             if (mustBeComplete || large === next || !answer.incomplete)
               expect(answer).toEqual({ count: totals.filter(total => total >= large).length })
           }
@@ -47,15 +47,12 @@ test.each([1, 2, 3].flatMap(seed => [3, 7].map(next => [next, seed] as const)))(
     }, seed),
 )
 
-test('builds that stay side by side are reported once, with the constant', () =>
+test('of builds that stay side by side, the older refuses a query, and names the constant', () =>
   withProcesses(async processes => {
     const running = [await start(processes, 7), await start(processes, 3)]
     await running[1]!.orders.at('a').ask.set(5)
-    for (let seconds = 0; seconds < 660; seconds += 20) {
-      for (const { orders } of running) await countKeys(orders)
-      await processes.sleep(20_000)
-    }
-    expect(processes.problems).toEqual([expect.stringContaining('the same values of large')])
+    await expect(countKeys(running[0]!.orders)).rejects.toThrow('the same values of large')
+    expect(await countKeys(running[1]!.orders)).toEqual({ count: 1 })
   }))
 
 test('an answer that is incomplete as other values keep writing names their variables', () =>
@@ -66,7 +63,7 @@ test('an answer that is incomplete as other values keep writing names their vari
       for (let total = 1; total <= 50; total++) await writer.orders.at('a').ask.set(4 + (total % 2))
     }
     const query = async (): Promise<void> => {
-      while (reasons.length < 50) reasons.push((await countKeys(reader.orders)).incomplete?.why)
+      while (reasons.length < 50) reasons.push((await countKeys(reader.orders, { partial: true })).incomplete?.why)
     }
     await writer.orders.at('a').ask.set(100)
     await Promise.all([write(), query()])

@@ -14,7 +14,7 @@ const state = { id: crypto.randomUUID(), total: 70, createdBy: { id: 'import', l
 const actors = Array.from({ length: keys }, (_, at) => ({ key: `k${at}`, state, version: 1, timers: [] }))
 await importActors(system, persistent(order), actors)
 const orders = await system.spawn(sharded(persistent(order), { shards: 4 }))
-while ((await countKeys(orders)).incomplete) await new Promise(resolve => setTimeout(resolve, 100))
+await countKeys(orders, { deadline: Infinity })
 
 const progress = { rounds: 0 }
 const writers = actors.slice(0, 8).map(async ({ key }) => {
@@ -22,7 +22,7 @@ const writers = actors.slice(0, 8).map(async ({ key }) => {
 })
 for (; progress.rounds < 20; progress.rounds++) {
   const answers = {
-    main: await countKeys(orders, { where: { tier: 'large' } }),
+    main: await countKeys(orders, { where: { tier: 'large' }, partial: true }),
     worker: await orders.at('reader').ask.count(orders),
   }
   for (const [thread, { count, incomplete }] of Object.entries(answers))

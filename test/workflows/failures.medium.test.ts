@@ -220,7 +220,7 @@ describe('the index of a workflow', () => {
       const more = Object.fromEntries(Array.from('abcdefg', name => [name, 1]))
       await expect(ask.start({ customer: '', more })).rejects.toThrow('up to 8 fields')
       await ask.run({ customer: 'ann', stage: 'x'.repeat(2_000) })
-      expect((await countKeys(orders)).incomplete?.why).toContain("'stage'")
+      expect((await countKeys(orders, { partial: true })).incomplete?.why).toContain("'stage'")
     }))
 
   test('is filled in for runs that have started under other code', () =>

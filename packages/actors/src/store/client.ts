@@ -17,7 +17,7 @@ import type {
   StoreOperation,
   Value,
 } from './contract.ts'
-import { reasonOf, StoreUnavailable } from './errors.ts'
+import { isUnusable, reasonOf, StoreUnavailable } from './errors.ts'
 import { type SendingPlatform, senderOf } from './fencing.ts'
 import { QueryForwarder } from './forwarding.ts'
 import { type Failed, GroupCommit } from './group-commit.ts'
@@ -110,6 +110,10 @@ export class StoreClient extends QueryForwarder {
   /** As `GroupCommit.retrying`. */
   retrying<T>(call: () => Promise<T>, isWanted?: () => boolean): Promise<T> {
     return this.#awaited(this.#commits.retrying(call, isWanted))
+  }
+  /** As `GroupCommit.pause`. */
+  pause(ms: number): Promise<void> {
+    return this.#awaited(this.#commits.pause(ms))
   }
   /**
    * Retries a caller's query while the store is down. Rejects with StoreUnavailable if it keeps failing while the store
@@ -225,5 +229,3 @@ export class StoreClient extends QueryForwarder {
     for (const listener of this.#rewoundListeners) listener()
   }
 }
-
-const isUnusable = (error: unknown): boolean => (error as { code?: unknown } | null)?.code === 'store-unusable'

@@ -169,7 +169,10 @@ export class GroupCommit {
       } catch (error) {
         if (this.#isClosed) break
         if ((error as { code?: unknown } | null)?.code === 'invalid-call') throw error
-        await this.#pause(++failures)
+        // The jitter keeps nodes from retrying together.
+        await this.pause(
+          backoffMs(FIRST_RETRY_DELAY_MS, failures++, MAX_RETRY_DELAY_MS) * (0.5 + this.#platform.random()),
+        )
         if (!isWanted()) throw error
       }
     }
@@ -294,16 +297,16 @@ export class GroupCommit {
     for (const resolve of this.#drainWaiters.splice(0)) resolve()
   }
 
-  /** Waits before a retry, with exponential backoff, and jitter so that nodes do not retry together. */
-  #pause(failures: number): Promise<void> {
-    const ms = backoffMs(FIRST_RETRY_DELAY_MS, failures - 1, MAX_RETRY_DELAY_MS)
+  /** Waits before a retry. The store's recovery and `close` end the wait early. */
+  pause(ms: number): Promise<void> {
+    if (this.#isClosed) return Promise.resolve()
     return new Promise(resolve => {
       const end = (): void => {
         cancel()
         this.#pauses.delete(end)
         resolve()
       }
-      const cancel = this.#platform.setTimer(ms * (0.5 + this.#platform.random()), end)
+      const cancel = this.#platform.setTimer(ms, end)
       this.#pauses.add(end)
     })
   }

@@ -20,6 +20,7 @@ import type { AnyKey, Group } from './script.ts'
 type Index = (state: any) => any
 const byCustomer: Index = ({ customer }) => ({ customer })
 const withTotal: Index = ({ customer, total }) => ({ customer, total })
+const PARTIAL = { partial: true }
 
 function release(index: Index | undefined, rest: object = {}): AnyBehavior {
   return behavior(import.meta, {
@@ -31,7 +32,7 @@ function release(index: Index | undefined, rest: object = {}): AnyBehavior {
       set: (ctx: Context, fields: object) => void Object.assign(ctx.state, fields),
       get: (ctx: Context) => ctx.state,
       forget: (ctx: Context) => forget(ctx),
-      count: (_ctx: Context, group: Keyed<unknown>) => countKeys(group),
+      count: (_ctx: Context, group: Keyed<unknown>) => countKeys(group, PARTIAL),
     },
   })
 }
@@ -62,7 +63,7 @@ class Shop {
   }
   /** Returns the keys of a complete answer. */
   async keys(where: FindOptions['where']): Promise<string> {
-    const { items, incomplete } = await findKeys(this.orders, { where })
+    const { items, incomplete } = await findKeys(this.orders, { where, ...PARTIAL })
     if (incomplete) throw new Error(incomplete.why)
     return items.map(({ key }) => key).join('')
   }
@@ -195,7 +196,7 @@ describe('a query', () => {
         await expect(shop.keys({ customer: 'ann' })).rejects.toThrow("no field 'customer'; it has total")
         await shop.import(1_200)
         await shop.deploy(release(({ customer }) => (customer === 'nobody' ? { customer } : undefined)))
-        expect((await countKeys(shop.orders, { where: { customer: 'ann' } })).incomplete).toBeDefined()
+        expect((await countKeys(shop.orders, { where: { customer: 'ann' }, ...PARTIAL })).incomplete).toBeDefined()
       },
     ))
 })
@@ -274,7 +275,7 @@ describe('after a deployment', () => {
         if (isBroken) throw new Error('broken')
       }
       await shop.deploy(release(({ token }) => ({ token }), { ...withToken(Math.random), started }))
-      expect(await countKeys(shop.orders)).toMatchObject({ incomplete: { remaining: 3 } })
+      expect(await countKeys(shop.orders, PARTIAL)).toMatchObject({ incomplete: { remaining: 3 } })
       isBroken = false
       await shop.sim.sleep(5_000)
       expect(await countKeys(shop.orders)).toEqual({ count: 3 })
@@ -355,7 +356,7 @@ describe('after a deployment', () => {
           shop.sim.store.isFull = isFull
           await shop.deploy(release(index, rest()))
         }
-        reasons.push((await countKeys(shop.orders)).incomplete?.why)
+        reasons.push((await countKeys(shop.orders, PARTIAL)).incomplete?.why)
       }
       expect(reasons).toEqual([undefined, undefined])
     }))
@@ -365,7 +366,7 @@ describe('after a deployment', () => {
       await shop.import(2_000)
       shop.sim.store.delay = 20
       await shop.deploy(release(withTotal))
-      const remaining = async (): Promise<number> => (await countKeys(shop.orders)).incomplete!.remaining
+      const remaining = async (): Promise<number> => (await countKeys(shop.orders, PARTIAL)).incomplete!.remaining
       const first = await remaining()
       await shop.sim.sleep(100)
       await shop.deploy(release(withTotal))
@@ -374,6 +375,22 @@ describe('after a deployment', () => {
       await shop.sim.sleep(3_000)
       expect([await shop.keys({ customer: 'ann' }), await countKeys(shop.orders)]).toEqual(['aci999', { count: 2_002 }])
       expect(shop.logs).toEqual([expect.stringContaining('indexing about 2003'), expect.stringContaining('indexing')])
+    }))
+
+  test('a query waits for all keys, but only until its deadline or the close', () =>
+    shopWith(undefined, async shop => {
+      await shop.import(2_000)
+      shop.sim.store.delay = 20
+      await shop.deploy(release(withTotal))
+      const startedAt = shop.sim.now()
+      await expect(countKeys(shop.orders, { deadline: 100 })).rejects.toThrow(/after 100 ms.*being filled in.*partial/)
+      expect(shop.sim.now() - startedAt).toBeLessThan(300)
+      expect(await countKeys(shop.orders, { where: { total: { gte: 0 } } })).toEqual({ count: 2_003 })
+      await shop.deploy(release(({ total }) => ({ total: total === 30 ? [] : total })))
+      const waiting = findKeys(shop.orders, { deadline: Infinity }).catch((error: unknown) => error)
+      await shop.sim.sleep(6_000)
+      await shop.sim.close()
+      expect(await waiting).toMatchObject({ code: 'system-closed' })
     }))
 
   test('what a rollback to code without an index writes and forgets is repaired', () =>
@@ -452,7 +469,9 @@ describe('an index that throws', () => {
       await shop.deploy(
         release(({ customer, total, venue }) => (total ? { customer, total, city: venue.city } : { customer })),
       )
-      expect(await countKeys(shop.orders, { where: { total: 10 } })).toMatchObject({ incomplete: { failed: 3 } })
+      expect(await countKeys(shop.orders, { where: { total: 10 }, ...PARTIAL })).toMatchObject({
+        incomplete: { failed: 3 },
+      })
     }))
 
   test('for a stored state leaves its key usable, and is reported until the state or the code is mended', async () => {
@@ -462,9 +481,10 @@ describe('an index that throws', () => {
       await shop.deploy(release(index))
       await shop.set('a', { total: 1 })
       const why = expect.stringContaining(`fails for 2 keys, such as key "a": the value of 'customer'`)
-      expect(await countKeys(shop.orders)).toEqual({ count: 1, incomplete: { remaining: 0, failed: 2, why } })
+      await expect(findKeys(shop.orders)).rejects.toMatchObject({ code: 'expired', message: why })
+      expect(await countKeys(shop.orders, PARTIAL)).toEqual({ count: 1, incomplete: { remaining: 0, failed: 2, why } })
       await shop.set('a', { customer: 'al' })
-      expect((await countKeys(shop.orders)).incomplete?.why).toContain('fails for key "c"')
+      expect((await countKeys(shop.orders, PARTIAL)).incomplete?.why).toContain('fails for key "c"')
       expect(shop.logs).toEqual([expect.stringContaining('its index fails for key "a"')])
       bad = undefined
       await shop.deploy(release(index))
@@ -487,7 +507,7 @@ test('in a rolling deployment the index follows the code that came last, until t
     for (let total = 1; total <= 8; total++) {
       await Promise.all(Array.from('abcdefgh', key => old.at(key).ask.set({ customer: 'ann', total })))
       expect(await countKeys(canary, { where: { total } })).toEqual({ count: 8 })
-      expect(await countKeys(old)).toMatchObject({
+      expect(await countKeys(old, PARTIAL)).toMatchObject({
         count: 8,
         incomplete: { why: expect.stringContaining('another node') },
       })
@@ -512,7 +532,7 @@ test('what another node indexes with another constant is repaired while it runs'
     await old.at('a').ask.set({ total: 70 })
     expect(await countKeys(old, { where: { isLarge: false } })).toEqual({ count: 1 })
     expect(await countKeys(canary, { where: { isLarge: true } })).toEqual({ count: 1 })
-    expect((await countKeys(old)).incomplete?.why).toContain('another node')
+    expect((await countKeys(old, PARTIAL)).incomplete?.why).toContain('another node')
   }))
 
 test('a run does not bring back the fields that another build has computed', () =>

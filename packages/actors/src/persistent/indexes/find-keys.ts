@@ -1,9 +1,14 @@
 // `findKeys` and `countKeys`: typed queries of a persistent group by the fields of its `index`, which wake no key.
 import type { IndexFields } from '../../api/behavior.ts'
+import { Expired } from '../../core/errors.ts'
+import { awaited } from '../../core/keep-alive.ts'
 import type { Keyed } from '../../hosting/hosted.ts'
-import { type GroupIndex, groupIndex } from './group-index.ts'
+import { type GroupIndex, groupIndex, IndexIncomplete } from './group-index.ts'
 import { checkPersistentGroup } from '../keys.ts'
 import { PersistentThread, type StoringThread } from '../thread.ts'
+
+/** The pause before a query looks at an incomplete index again. */
+const POLL_MS = 200
 
 /** The fields of a behavior's index. Any are accepted if its type does not tell. */
 export type FieldsOf<B> = B extends { readonly '~fields'?: infer F }
@@ -38,6 +43,10 @@ export interface FindOptions<Fields = IndexFields> {
   readonly limit?: number | undefined
   /** The `next` of the previous page. @default the first page */
   readonly after?: string | undefined
+  /** How many ms to wait for an incomplete index, as after a deployment. @default the deadline of an ask, 5000 */
+  readonly deadline?: number | undefined
+  /** Answers from an incomplete index, and sets `incomplete`, instead of waiting for it. @default `false` */
+  readonly partial?: boolean | undefined
 }
 
 /** Says that an answer may lack keys, or show outdated fields. */
@@ -56,33 +65,55 @@ export interface FoundKeys<Fields = IndexFields> {
   readonly items: { readonly key: string; readonly fields: { readonly [F in keyof Fields]: Stored<Fields[F]> } }[]
   /** Pass it as `after` to get the next page; it can stand in a URL. `undefined` on the last page. */
   readonly next: string | undefined
-  /** `undefined` if the answer agrees with all stored states. */
+  /** `undefined` if the answer agrees with all stored states, as it always does without the option `partial`. */
   readonly incomplete: Incomplete | undefined
 }
 
 /**
  * Finds the stored keys of a persistent group by the fields of its `index`, and wakes none: `await findKeys(orders, {
- * where: { customer: 'ann' }, orderBy: 'placedAt' })`. It waits while the store is down. Rejects with InvalidCall for an
- * unknown field, or a value that no field can have, and with `store-unavailable` if the query keeps failing while the
- * store works.
+ * where: { customer: 'ann' }, orderBy: 'placedAt' })`. It waits while the store is down. Rejects with Expired if the index
+ * is still incomplete at the `deadline`, with InvalidCall for an unknown field or a value that no field can have, and
+ * with `store-unavailable` if the query keeps failing while the store works.
  */
 export async function findKeys<B>(
   group: Keyed<B>,
   options: FindOptions<FieldsOf<NoInfer<B>>> = {},
 ): Promise<FoundKeys<FieldsOf<B>>> {
-  return (await query('findKeys', group, index => index.find(options as FindOptions))) as FoundKeys<FieldsOf<B>>
+  return (await query('findKeys', group, options, (index, until) =>
+    index.find(options as FindOptions, until),
+  )) as FoundKeys<FieldsOf<B>>
 }
 
 /** Counts the keys that `findKeys` would find. Its time grows with their number. */
 export async function countKeys<B>(
   group: Keyed<B>,
-  options: Pick<FindOptions<FieldsOf<NoInfer<B>>>, 'where'> = {},
+  options: Pick<FindOptions<FieldsOf<NoInfer<B>>>, 'where' | 'deadline' | 'partial'> = {},
 ): Promise<{ readonly count: number; readonly incomplete: Incomplete | undefined }> {
-  return await query('countKeys', group, index => index.count(options as FindOptions))
+  return await query('countKeys', group, options, (index, until) => index.count(options as FindOptions, until))
 }
 
-function query<T>(call: string, group: unknown, run: (index: GroupIndex) => Promise<T>): Promise<T> {
+/** `run` checks the options. It gets the time until which it may wait, or none if the answer may be partial. */
+async function query<T>(
+  call: string,
+  group: unknown,
+  options: Pick<FindOptions, 'deadline' | 'partial'>,
+  run: (index: GroupIndex, until: number | undefined) => Promise<T>,
+): Promise<T> {
   const { core, name } = checkPersistentGroup(call, group).group
   const { store, scope } = PersistentThread.of(core as StoringThread)
-  return store.query(call, () => run(groupIndex(scope, name)))
+  const deadline = options?.deadline ?? core.limits.askDeadline
+  const until = core.platform.now() + deadline
+  // `store.query` would take a thrown IndexIncomplete for a failure of the store.
+  const attempt = (): Promise<T | IndexIncomplete> =>
+    run(groupIndex(scope, name), options?.partial ? undefined : until).catch((error: unknown) =>
+      error instanceof IndexIncomplete ? error : Promise.reject(error),
+    )
+  for (;;) {
+    const answer = await store.query(call, attempt)
+    if (!(answer instanceof IndexIncomplete)) return answer
+    const leftMs = until - core.platform.now()
+    const advice = 'For what the index has so far, pass partial: true'
+    if (leftMs <= 0) throw new Expired(`${call}: after ${deadline} ms, ${answer.message}. ${advice}`, { ran: 'no' })
+    await awaited(core, store.pause(Math.min(POLL_MS, leftMs)))
+  }
 }

@@ -3,7 +3,7 @@
 // Invariants:
 // - An answer is complete only if the index was so at the moment of the query, by this thread's code. A worker whose
 //   code differs, as beside a bundle, takes the answer of its main thread.
-// - Each call tries once, and rejects while the store is down.
+// - Each call tries once, and rejects while the store is down. A query with `until` also rejects instead of a partial answer.
 import { checkOptions } from '../../client/check-options.ts'
 import { type BehaviorValue, persistence } from '../../core/behaviors/definition.ts'
 import { InvalidCall } from '../../core/errors.ts'
@@ -14,7 +14,7 @@ import { checkName, MAX_GROUP_BYTES } from '../../store/names.ts'
 import type { FindOptions, FoundKeys, Incomplete } from './find-keys.ts'
 import { type CheckedQuery, IndexCheck, MAX_CHECKED_KEYS, type Reader } from './index-check.ts'
 import { IndexFiller, remainingOf } from './index-filler.ts'
-import { cursorOf, indexQueryOf, rangesOf } from './index-query.ts'
+import { cursorOf, indexQueryOf, QUERY_OPTIONS, rangesOf } from './index-query.ts'
 import type { Indexer } from './indexer.ts'
 import { PersistentThread } from '../thread.ts'
 
@@ -29,8 +29,15 @@ export interface IndexDescription {
 }
 
 /** A query as plain data: for a page of keys, or for the number of keys in some ranges. */
-export type Question = { readonly page: IndexQuery } | { readonly ranges: readonly FieldRange[] }
-type Answer<T> = [answer: T, incomplete: Incomplete | undefined]
+export type Question = ({ readonly page: IndexQuery } | { readonly ranges: readonly FieldRange[] }) & {
+  /** Set if only a complete answer will do: how long a repair may be awaited. */
+  readonly waitMs?: number
+}
+/** It lacks the answer if that would be partial, and the question has `waitMs`. */
+type Answer<T> = [answer: T | undefined, incomplete: Incomplete | undefined]
+
+/** Its message says why the index has no complete answer at the moment. */
+export class IndexIncomplete extends Error {}
 
 export function groupIndex(by: Sends, group: string): GroupIndex {
   const thread = PersistentThread.of(receiver(by).core)
@@ -72,11 +79,11 @@ export class GroupIndex {
     this.#checkAt = platform.now() + CHECK_INTERVAL_MS
   }
 
-  async find(options: FindOptions = {}): Promise<FoundKeys> {
+  async find(options: FindOptions = {}, until?: number): Promise<FoundKeys> {
     const query = indexQueryOf(this.#group, options, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
     const { limit, ranges } = query
-    const [matches, incomplete] = await this.#answer<IndexMatch[]>({ page: { ...query, limit: limit + 1 } })
+    const [matches, incomplete] = await this.#ask<IndexMatch[]>({ page: { ...query, limit: limit + 1 } }, until)
     const unseen = ranges.filter(({ field }) => !matches.some(({ fields }) => Object.hasOwn(fields, field)))
     await this.#checkFields(unseen, incomplete)
     if (matches.length === 0) await this.#warnOfNumberTypes(ranges)
@@ -86,11 +93,12 @@ export class GroupIndex {
 
   async count(
     options: Pick<FindOptions, 'where'> = {},
+    until?: number,
   ): Promise<{ count: number; incomplete: Incomplete | undefined }> {
-    checkOptions('countKeys', options, ['where'])
+    checkOptions('countKeys', options, QUERY_OPTIONS)
     const ranges = rangesOf(options.where, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
-    const [count, incomplete] = await this.#answer<number>({ ranges })
+    const [count, incomplete] = await this.#ask<number>({ ranges }, until)
     await this.#checkFields(count === 0 ? ranges : ranges.filter(({ orAbsent }) => orAbsent), incomplete)
     if (count === 0) await this.#warnOfNumberTypes(ranges)
     return { count, incomplete }
@@ -137,9 +145,9 @@ export class GroupIndex {
   }
 
   /** Returns the status, after a repair if this thread can make one. Throws InvalidCall if there is no index. */
-  async #update(): Promise<IndexStatus | null> {
+  async #update(waitMs?: number): Promise<IndexStatus | null> {
     const filler = this.#currentFiller()
-    if (filler !== undefined) return await filler.update()
+    if (filler !== undefined) return await filler.update(waitMs)
     const indexer = this.#indexer
     const status = indexer === null ? null : await this.#thread.store.index.status(this.#group)
     if (indexer || status) return status
@@ -151,12 +159,19 @@ export class GroupIndex {
   /** A thread with other values may give each key that it writes other fields. */
   #staleKeysAdvice(): string {
     const variables = this.#indexer?.variables ?? []
-    if (variables.length === 0) return ''
-    return `. If this recurs, give all threads and processes the same values of ${variables.join(', ')}`
+    const values = variables.length === 0 ? '' : `, and the same values of ${variables.join(', ')}`
+    return `. If this recurs, give all threads and processes the same build and init${values}`
+  }
+
+  async #ask<T>(question: Question, until: number | undefined): Promise<[T, Incomplete | undefined]> {
+    const waitMs = until === undefined ? undefined : Math.max(0, until - this.#thread.core.platform.now())
+    const [answer, incomplete] = await this.#answer<T>(waitMs === undefined ? question : { ...question, waitMs })
+    if (answer === undefined) throw new IndexIncomplete(incomplete!.why)
+    return [answer, incomplete]
   }
 
   async #answer<T>(question: Question): Promise<Answer<T>> {
-    const status = await this.#update()
+    const status = await this.#update(question.waitMs)
     const ofMain = status && !this.#isOwn(status.definition) && (await this.#askMainThread<T>(question))
     if (ofMain) return ofMain
     const { index } = this.#thread.store
@@ -164,12 +179,13 @@ export class GroupIndex {
       'page' in question
         ? index.findChecked(question.page, check)
         : index.countChecked(this.#group, question.ranges, check)
-    const incomplete = this.#incompleteOf(status)
     const answer = status && (await this.#completeAnswer(checked, status))
     if (answer !== null) return [answer as T, undefined]
-    const partial = await ('page' in question ? index.find(question.page) : index.count(this.#group, question.ranges))
     const why = `the index of '${this.#group}' has just been written by other code, or by an import${this.#staleKeysAdvice()}`
-    return [partial as T, incomplete ?? { remaining: 1, failed: 0, why }]
+    const incomplete = this.#incompleteOf(status) ?? { remaining: 1, failed: 0, why }
+    if (question.waitMs !== undefined) return [undefined, incomplete]
+    const partial = await ('page' in question ? index.find(question.page) : index.count(this.#group, question.ranges))
+    return [partial as T, incomplete]
   }
 
   /** Returns undefined unless this is a worker, and its main thread has spawned the group. */
@@ -198,9 +214,7 @@ export class GroupIndex {
       return unscanned + failed > 0 || stale > MAX_CHECKED_KEYS
         ? null
         : await check.staleKeys(query, definition, reader)
-    const answer = await check.allKeys(query, reader)
-    this.#filler?.noteOtherCode(answer !== null)
-    return answer
+    return await check.allKeys(query, reader)
   }
 
   /** Undefined if `state` takes an init, which this thread does not know. */
@@ -235,8 +249,9 @@ export class GroupIndex {
     const { failed, definition, error } = status
     const remaining = remainingOf(status)
     const because = (why: string): Incomplete => ({ remaining, failed, why: `${subject} ${why}` })
-    if (!this.#isOwn(definition)) return because('follows the code of another node, as during a deployment')
-    const advice = status.unscanned === 0 && remaining > 0 ? this.#staleKeysAdvice() : ''
+    if (!this.#isOwn(definition))
+      return because(`follows the code of another node, as during a deployment${this.#staleKeysAdvice()}`)
+    const advice = status.unscanned === 0 && this.#indexer?.variables.length ? this.#staleKeysAdvice() : ''
     if (remaining > 0) return because(`is being filled in; keys to go: about ${remaining}${advice}`)
     return failed > 0 ? because(`fails for ${failed === 1 ? '' : `${failed} keys, such as `}${error}`) : undefined
   }

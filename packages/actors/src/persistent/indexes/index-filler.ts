@@ -8,6 +8,7 @@
 // - It pauses after each page for as long as the page took, which leaves room for turns.
 import { WAKE } from '../../core/behaviors/built-in.ts'
 import { withTimeout } from '../../core/timeout.ts'
+import { isUnusable } from '../../store/errors.ts'
 import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair } from '../../store/index-contract.ts'
 import { nextName } from '../../store/names.ts'
 import { areEqual, type Indexer, repairOf } from './indexer.ts'
@@ -16,11 +17,9 @@ import type { PersistentThread } from '../thread.ts'
 const RENEW_AFTER_MS = 10_000
 const TAKE_OVER_AFTER_MS = 30_000
 const PAGE_KEYS = 200
-/** A query waits for the repair of up to so many keys, for up to so long. A larger repair is logged instead. */
+/** A partial query waits for the repair of up to so many keys, for up to so long. A larger repair is logged. */
 const MAX_AWAITED_KEYS = 1_000
 const MAX_WAIT_MS = 2_000
-/** Other code that holds the index after this long is no deployment any more. */
-const WARN_OF_OTHER_CODE_MS = 600_000
 const READS_CLOCK =
   'reads the clock, but runs only when a key is written or reindexed, so queries will find outdated values. Index a time from the state, such as dueAt, and compare it in `where`'
 
@@ -34,7 +33,6 @@ export class IndexFiller {
   #opening: Promise<void> | undefined = undefined
   #filling: Promise<void> | undefined = undefined
   #verifyFrom: string | undefined = ''
-  #displacedAt: number | undefined = undefined
   readonly #warnings = new Set<string>()
   #hasRetriedFailed = false
   #hasLoggedFailure = false
@@ -49,7 +47,7 @@ export class IndexFiller {
   }
 
   /** Starts whatever work the index needs, waits for it if it is little, and returns the status. */
-  async update(): Promise<IndexStatus | null> {
+  async update(waitMs: number = MAX_WAIT_MS): Promise<IndexStatus | null> {
     const { core } = this.#thread
     await (this.#opening ??= this.#open().catch((error: unknown) => {
       this.#opening = undefined
@@ -67,7 +65,7 @@ export class IndexFiller {
     // A fill that is under way may have passed the keys that the caller has just written.
     const filled = work <= MAX_AWAITED_KEYS && this.#filling !== undefined ? this.#filling.then(fill) : fill()
     if (work > MAX_AWAITED_KEYS) return status
-    await core.noted(withTimeout(core, MAX_WAIT_MS, filled), 'the store')
+    await core.noted(withTimeout(core, Math.min(waitMs, MAX_WAIT_MS), filled), 'the store')
     return await this.#status()
   }
 
@@ -81,7 +79,10 @@ export class IndexFiller {
     const { index } = this.#thread.store
     const from = this.#verifyFrom
     if (from === undefined) return
-    const { items, more } = await index.read({ group: this.#id.group, status: 'current', from, limit: PAGE_KEYS })
+    const { items, more } = await index
+      .read({ group: this.#id.group, status: 'current', from, limit: PAGE_KEYS })
+      // A state on a damaged page ends the comparison, but not the queries, which need only the fields.
+      .catch((error: unknown) => (isUnusable(error) ? { items: [], more: false } : Promise.reject(error)))
     const repairs = await Promise.all(items.map(item => this.#repairOf(item)))
     const changed = items.find(({ fields }, at) => repairs[at] === undefined || !areEqual(fields, repairs[at].fields))
     if (changed === undefined) return void (this.#verifyFrom = more ? nextName(items.at(-1)!.key) : undefined)
@@ -108,7 +109,6 @@ export class IndexFiller {
     // A time in the future comes from a wrong clock, and must not hold the index until then.
     const unusedMs = Math.abs(this.#now() - (status?.usedAt ?? Infinity))
     if (status?.definition === this.#id.definition) {
-      this.#displacedAt = undefined
       // A store that can only be read still answers queries.
       if (unusedMs >= RENEW_AFTER_MS) index.renew(this.#id, this.#now()).catch(() => {})
     } else if (unusedMs >= TAKE_OVER_AFTER_MS) {
@@ -118,20 +118,8 @@ export class IndexFiller {
     return status
   }
 
-  /** Notes the outcome of a query of an index that other code holds, and warns if they stay incomplete. */
-  noteOtherCode(isComplete: boolean): void {
-    if (isComplete) return void (this.#displacedAt = undefined)
-    const now = this.#thread.core.platform.now()
-    if (now < (this.#displacedAt ??= now) + WARN_OF_OTHER_CODE_MS) return
-    const { variables } = this.indexer
-    const values = variables.length === 0 ? '' : `, and the same values of ${variables.join(', ')}`
-    this.#warnOnce([
-      `queries are incomplete here, as another process keeps indexing by other code. Give all processes the same build and init${values}`,
-    ])
-  }
-
   async #fill(keys: number): Promise<void> {
-    if (keys > MAX_AWAITED_KEYS) this.#log('info', `indexing about ${keys} keys; until then, queries are incomplete`)
+    if (keys > MAX_AWAITED_KEYS) this.#log('info', `indexing about ${keys} keys; queries wait until then`)
     for (let from; (from = await this.#thread.store.index.scan(this.#id, PAGE_KEYS)) !== null;)
       await this.#repairPage('stale', from)
     // A function that `index` calls may have been mended since these keys failed.
@@ -156,7 +144,7 @@ export class IndexFiller {
     const failed = repairs.find(({ error }) => error !== null)
     if (failed !== undefined && !this.#hasLoggedFailure) {
       this.#hasLoggedFailure = true
-      this.#log('error', `queries are incomplete, as its index fails for ${failed.error}`)
+      this.#log('error', `queries fail, as its index fails for ${failed.error}`)
     }
     if (!more) return undefined
     await core.sleep(core.platform.now() - startedAt)

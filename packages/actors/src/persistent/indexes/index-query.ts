@@ -19,6 +19,8 @@ import type { FindOptions } from './find-keys.ts'
 
 const DEFAULT_LIMIT = 100
 const MAX_LIMIT = 1_000
+/** The options that `findKeys` and `countKeys` share. */
+export const QUERY_OPTIONS = { where: 'any', deadline: 'ms', partial: 'boolean' } as const
 
 /** For each operator: the bounds that it sets with an encoded value. The open side ends with the value's type. */
 const BOUNDS: Readonly<Record<string, (value: string) => readonly [from: string, to: string]>> = {
@@ -34,7 +36,13 @@ type MayLack = (field: string) => boolean
 
 /** Throws InvalidCall. */
 export function indexQueryOf(group: string, options: FindOptions, mayLack?: MayLack): IndexQuery {
-  checkOptions('findKeys', options, { where: 'any', orderBy: 'string', reverse: 'boolean', limit: 'any', after: 'any' })
+  checkOptions('findKeys', options, {
+    ...QUERY_OPTIONS,
+    orderBy: 'string',
+    reverse: 'boolean',
+    limit: 'any',
+    after: 'any',
+  })
   const { where = {}, reverse = false, limit = DEFAULT_LIMIT, after } = options
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
     throw new InvalidCall(`limit is ${describeValue(limit)}; it must be a whole number from 1 to ${MAX_LIMIT}`)
