@@ -71,9 +71,47 @@ test('the result and the log name what a backup lacks', async () => {
   writeFileSync(at('data', 'notes.txt'), '')
   expect((await system.backup(at('monday'))).omitted).toMatchObject([{ path: 'a/notes.txt' }])
   await expect.poll(() => log.join()).toContain('lacks the files of a/notes.txt')
-  const { omitted } = await backup(system, at('tuesday'))
+  await expect(backup(system, at('tuesday'))).rejects.toMatchObject({ code: 'backup-incomplete' })
+  const { omitted } = await backup(system, at('tuesday'), { partial: true })
   expect(omitted).toMatchObject([{ path: 'a/notes.txt' }, { path: at('data', 'store.sqlite') }])
 })
+
+test.each([
+  ['replicas', replicated(tally, { replicas: 3 })],
+  ['copies', available(views)],
+])(
+  'a backup without a node that has %s needs `partial`, and one without a node that has no data does not',
+  async (kind, group) => {
+    const cluster = `backup-${kind}-${process.pid}`
+    await using running = new AsyncDisposableStack()
+    const nodes: System[] = []
+    for (const name of ['a', 'b', 'c', 'diskless']) {
+      const system = await createSystem({
+        threads: 0,
+        ...(name.length === 1 && { dataDir: at(name) }),
+        node: { name, cluster, ...(name !== 'a' && { join: ['a'] }) },
+      })
+      nodes.push(system.on('log', () => {}).on('nodeChanged', () => {}))
+      running.use(system)
+      if (name === 'c')
+        await Promise.all(nodes.map(async node => await (await node.spawn(group as typeof tally)).ask.add()))
+    }
+    const a = nodes[0]!
+    const lose = async (): Promise<void> => {
+      await nodes.pop()!.close()
+      await expect
+        .poll(() => a.nodes().filter(({ state }) => state === 'up' || state === 'suspect'))
+        .toHaveLength(nodes.length)
+    }
+    await lose()
+    expect(await a.backup(at('monday'))).toMatchObject({ nodes: ['a', 'b', 'c'] })
+    await lose()
+    await expect(a.backup(at('tuesday'))).rejects.toThrow(/lacks the files of c \(.*partial: true/)
+    expect((await a.backup(at('tuesday'), { partial: true })).omitted).toContainEqual(
+      expect.objectContaining({ path: 'c' }),
+    )
+  },
+)
 
 test('a backup replaces no other, and one that fails leaves nothing', async () => {
   await using system = await startNode()

@@ -1,6 +1,6 @@
 // The inspector with a real PostgreSQL as the store: while it works, while it is down, and while it hangs.
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createSystem, type System } from '@troupe/actors'
@@ -101,9 +101,10 @@ describe.skipIf(!hasPostgres)('with PostgreSQL', () => {
     expect(await links()).toMatchObject([1, 2].map(() => ({ kind: 'store', up: true, lastError: null })))
   })
 
-  test('a backup says that it lacks the database', async () => {
+  test('a backup has the database', async () => {
     const { message } = await inspector.act('backup', { folder: join(folder, 'backup') })
-    expect(message).toMatch(/It lacks .*pg_dump/)
+    expect(message).not.toContain('lacks')
+    expect(existsSync(join(folder, 'backup', 'store.sqlite'))).toBe(true)
   })
 
   test('a server that is down is named by each view, and its error stays with its time', async () => {

@@ -42,6 +42,7 @@ const actors: Entry = {
         'ReplicaMoveOptions',
         'ReplicaProgress',
         'Backup',
+        'BackupOptions',
         'Member',
         'Health',
       ],

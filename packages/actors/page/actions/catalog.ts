@@ -235,6 +235,10 @@ export const backup = (node: string): Action => ({
   verb: 'Back up',
   subject: `on node ${node}`,
   consequence: 'The node writes a backup into a new folder on its own machine. The system keeps running.',
-  fields: [{ name: 'folder', label: 'New folder', placeholder: 'backups/monday' }],
-  run: (inspector, valueOf) => inspector.act('backup', { folder: valueOf('folder') }),
+  fields: [
+    { name: 'folder', label: 'New folder', placeholder: 'backups/monday' },
+    { name: 'partial', label: 'Save the rest, even if a node with data is down.', isSwitch: true },
+  ],
+  run: (inspector, valueOf) =>
+    inspector.act('backup', { folder: valueOf('folder'), partial: valueOf('partial') !== '' }),
 })

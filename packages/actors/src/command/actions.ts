@@ -301,7 +301,12 @@ export const ACTIONS: readonly Command[] = [
     name: 'backup',
     takes: ['FOLDER'],
     summary: "write a backup, on the node's machine",
-    input: ({ args, isLocal, output }) => ({ folder: isLocal ? resolve(output.terminal.cwd, args[0]!) : args[0]! }),
+    options: { partial: { help: 'save the rest, even if a node with data is down' } },
+    input: call => ({
+      folder: call.isLocal ? resolve(call.output.terminal.cwd, call.args[0]!) : call.args[0]!,
+      // a node of 0.8.0 refuses this field
+      ...(call.flag('partial') && { partial: true }),
+    }),
     question: ({ folder }) => `Write a backup into ${folder}, on the machine of the node that answers?`,
   }),
 ]

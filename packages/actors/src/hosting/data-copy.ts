@@ -17,6 +17,7 @@ import { findStores, StoreImage } from '../disk/store-image.ts'
 import { RECOVERY_FILE } from '../disk/recovery-record.ts'
 import { declareTraits } from './declare-traits.ts'
 import { receiver, type Sends } from './host.ts'
+import { dataHosts } from './nodes/data-hosts.ts'
 import { spawnRoot, environmentOf } from './recording/recorded.ts'
 import { goneNodes, type Site, sites } from './routing/routing.ts'
 
@@ -43,8 +44,12 @@ interface State {
   isUsed: boolean
 }
 
+/** The `path` of an omitted store in PostgreSQL. */
+export const POSTGRES = 'PostgreSQL'
 const CHUNK_BYTES = 2 ** 20
 const DEADLINE_MS = 60_000
+const FOREIGN_FILE = 'this is not a store of Troupe'
+const WITHOUT_STORES = 'the program of this node imports no package with a store'
 
 const dataReader = behavior(import.meta, {
   name: 'reader of a data folder',
@@ -107,13 +112,22 @@ export async function copyDataDirs(by: Sends, folder: string, except: readonly s
   }
 }
 
+/** True if an omitted path has data of actors. A node that is not up has none once it is decommissioned. */
+export async function hasActorData(by: Sends, { path, why }: DataCopy['omitted'][number]): Promise<boolean> {
+  if (why === FOREIGN_FILE || why === WITHOUT_STORES) return false
+  if (!why.startsWith('this node is ')) return true
+  // A host that cannot tell may have data there.
+  const counts = [...dataHosts.values()].map(host => host.checkDecommission(by, path).catch(() => 0))
+  return (await Promise.all(counts)).some(count => count !== undefined)
+}
+
 /** Names the store of the caller's persistent actors, if there is one, and says how to back it up. */
 function omittedDatabase(by: Sends): DataCopy['omitted'] {
   const { store, simulated } = receiver(by).core.platform
   if (store === undefined || simulated !== undefined) return []
-  const why = 'this is the store of the persistent actors: back it up with'
-  if (store.file === undefined) return [{ path: 'PostgreSQL', why: `${why} pg_dump` }]
-  return exists(store.file) ? [{ path: store.file, why: `${why} backupStore` }] : []
+  const why = 'this is the store of the persistent actors: call system.backup on a node that has it'
+  if (store.file === undefined) return [{ path: POSTGRES, why }]
+  return exists(store.file) ? [{ path: store.file, why }] : []
 }
 
 async function copyNode(by: Sends, site: Site, folder: string, except: readonly string[]): Promise<DataCopy> {
@@ -125,7 +139,7 @@ async function copyNode(by: Sends, site: Site, folder: string, except: readonly 
   try {
     reader = await spawnRoot(by, dataReader, undefined, { on: { node: name }, pinned: true })
   } catch (error) {
-    if (error instanceof BehaviorUnavailable) return skipped('the program of this node imports no package with a store')
+    if (error instanceof BehaviorUnavailable) return skipped(WITHOUT_STORES)
     throw error
   }
   try {
@@ -150,7 +164,7 @@ async function copyFrom(
     await writeWithin(target, `${store}/lock`, () => new Uint8Array())
   }
   for (const [file, bytes] of listing.files) await writeWithin(target, file, at => bytes.subarray(at))
-  const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: 'this is not a store of Troupe' }))
+  const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: FOREIGN_FILE }))
   return {
     nodes: [node],
     stores: stores.map(store => `${node}/${store}`),

@@ -81,8 +81,8 @@ export interface Actions {
    * any stored message without its actor: a recurring reminder then ends, and a running attempt may still take effect.
    */
   discard: { input: MessageTarget & { force?: boolean }; result: Done }
-  /** Writes a backup into a new folder, on the machine of the node that answers. */
-  backup: { input: { folder: string }; result: Done }
+  /** Writes a backup into a new folder, on the machine of the node that answers. Only with `partial` may it lack data. */
+  backup: { input: { folder: string; partial?: boolean }; result: Done }
 }
 export interface Done {
   /** What has happened, in a sentence for the operator. */

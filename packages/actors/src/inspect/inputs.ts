@@ -97,7 +97,7 @@ const INPUTS: { readonly [N in ActionName]: Fields<ActionInput<N>> } = {
   deleteRuns: { ...search, key: optional(text) },
   retry: { ...key, name },
   discard: { ...key, name, force: optional(flag) },
-  backup: { folder: name },
+  backup: { folder: name, partial: optional(flag) },
 }
 
 /** Throws InspectError unless there is a view of this name, and it takes the query. */

@@ -193,7 +193,7 @@ export class ClusterInspector implements Inspector {
       deleteRuns: input => runs.change('delete', input),
       retry: message => store.retry(message),
       discard: message => store.discard(message),
-      backup: ({ folder }) => backup(cluster, folder),
+      backup: ({ folder, partial }) => backup(cluster, folder, partial),
     }
   }
 

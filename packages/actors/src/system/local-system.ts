@@ -14,7 +14,7 @@ import type { Maintenance } from './cluster/maintenance.ts'
 import type { ReplicaMoveOptions } from '../hosting/nodes/data-hosts.ts'
 import { type Linked, links, standaloneHealth } from './cluster/standalone.ts'
 import type { Events } from '../api/events.ts'
-import type { Backup } from '../hosting/backup.ts'
+import type { Backup, BackupOptions } from '../hosting/backup.ts'
 import type { Sends } from '../hosting/host.ts'
 import { type Gateways, gateways } from './gateways.ts'
 import { idHealth } from './health/id-health.ts'
@@ -126,11 +126,12 @@ export class LocalSystem extends SystemScope implements Methods<System> {
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-rollout.js')
     return new loaded.Rollout(this.#main.core, this.#main.hosts ?? NO_LOGICAL_THREADS)
   }
-  async backup(folder: string): Promise<Backup> {
+  async backup(folder: string, options?: BackupOptions): Promise<Backup> {
     if (this.isClosing) throw new SystemClosed('backup: the system is closed')
     let loaded = await import('./storage/backup.ts')
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-backup.js')
-    return await awaited(this.#main.core, loaded.backUp(this as unknown as Sends, folder))
+    const { core, settings } = this.#main
+    return await awaited(core, loaded.backUp(this as unknown as Sends, settings.store?.description, folder, options))
   }
 
   async canStop(node?: string, options?: { wait?: number }): Promise<StopCheck> {

@@ -4,7 +4,7 @@ import type { Upgraded, UpgradeOptions } from '../core/upgrade/rollout.ts'
 import type { Clustered } from './cluster/cluster.ts'
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { Events } from '../api/events.ts'
-import type { Backup } from '../hosting/backup.ts'
+import type { Backup, BackupOptions } from '../hosting/backup.ts'
 import type { HandleOf, Hosted, SpawnOf } from '../hosting/hosted.ts'
 import type { Scope, Place } from '../api/scope.ts'
 import type { AnyRef } from '../api/ref.ts'
@@ -39,10 +39,10 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
    */
   upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded>
   /**
-   * Saves the `dataDir`s of all nodes and a SQLite store into a new folder, while they run (docs/operate/backups.md). The
-   * result and the log name what it lacks, such as PostgreSQL. Rejects if the folder exists, or a node does not answer.
+   * Saves the `dataDir`s of all nodes and the store into a new folder, while they run (docs/operate/backups.md). Rejects
+   * if the folder exists, or a node does not answer, and with `backup-incomplete` if it would lack data of actors.
    */
-  backup(folder: string): Promise<Backup>
+  backup(folder: string, options?: BackupOptions): Promise<Backup>
   /** Calls the listener for each event of that name, from all threads. The names are those of `Events`. */
   on<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this
   /** Removes a listener. */

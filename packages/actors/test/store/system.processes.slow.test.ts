@@ -89,7 +89,7 @@ describe('nodes', () => {
     const b = await node('b', { dataDir: join(folder, 'b'), store: sqlite(file) })
     expect(await increment(b, 'k')).toBe(1)
     const { omitted } = await copyDataDirs(a, join(folder, 'backup'))
-    expect(omitted).toEqual([{ path: file, why: expect.stringContaining('backupStore') }])
+    expect(omitted).toEqual([{ path: file, why: expect.stringContaining('system.backup') }])
   })
 })
 

@@ -126,8 +126,13 @@ export async function recover(cluster: Cluster, node: string): Promise<Done> {
   return { message: `Node ${node} has closed, and will start a new cluster from its disk alone. ${next}` }
 }
 
-export async function backup(cluster: Cluster, folder: string): Promise<Done> {
-  const saved = await cluster.askOne({ node: cluster.node, thread: 0 }, 'backup', { folder }, BACKUP_TIMEOUT_MS)
+export async function backup(cluster: Cluster, folder: string, partial = false): Promise<Done> {
+  const saved = await cluster.askOne(
+    { node: cluster.node, thread: 0 },
+    'backup',
+    { folder, partial },
+    BACKUP_TIMEOUT_MS,
+  )
   const notes = gapsOf(saved).map(gap => `It ${gap}.`)
   return { message: [`The backup is in ${dataPath('backup:', folder)}, on node ${cluster.node}.`, ...notes].join(' ') }
 }

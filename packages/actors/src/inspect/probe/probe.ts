@@ -10,7 +10,7 @@ import { WAKE } from '../../core/behaviors/built-in.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import type { Backup } from '../../hosting/backup.ts'
+import type { Backup, BackupOptions } from '../../hosting/backup.ts'
 import type { Sends } from '../../hosting/host.ts'
 import type { InspectedReader, InspectedReplica } from '../../hosting/inspectable.ts'
 import { dataHosts, isReplicated, type ReplicaHealth, replicatedKeys } from '../../hosting/nodes/data-hosts.ts'
@@ -83,7 +83,7 @@ export interface SystemControl {
   readonly maintenance: NodeMaintenance & {
     health(): { readonly replicas?: ReplicaHealth; readonly groupsWithoutMajority?: readonly string[] }
   }
-  backup(folder: string): Promise<Backup>
+  backup(folder: string, options: BackupOptions): Promise<Backup>
   drain(): Promise<Drained>
   /** Closes the system, and marks its disk for a recovery. */
   recover(): Promise<void>
@@ -333,8 +333,8 @@ export class ProbeQuestions {
   recover(): Promise<void> {
     return this.#system!.recover()
   }
-  backup({ folder }: { folder: string }): Promise<Backup> {
-    return this.#system!.backup(folder)
+  backup({ folder, partial }: { folder: string } & BackupOptions): Promise<Backup> {
+    return this.#system!.backup(folder, { partial })
   }
   /** Drops what the thread has kept of earlier answers, after an action. */
   refresh(): void {

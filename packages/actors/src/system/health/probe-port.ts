@@ -73,7 +73,7 @@ function controlOf({ node }: SharedSystem, { system }: Owner): SystemControl {
   return {
     maintenance: system,
     drain: () => system.drain(),
-    backup: folder => system.backup(folder),
+    backup: (folder, options) => system.backup(folder, options),
     async recover() {
       const { markForRecovery } = await import('../cluster/recovery.ts')
       await system.close().catch(() => {}) // hooks that wait for a majority are cut off, and the system closes anyway

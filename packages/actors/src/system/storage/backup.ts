@@ -1,4 +1,4 @@
-// `system.backup`: the `dataDir`s of all nodes, and the store of persistent actors if it is SQLite, in one folder.
+// `system.backup`: the `dataDir`s of all nodes, and the store of persistent actors, in one folder.
 //
 // Invariant: a node's folder in the backup restores all of its `dataDir`, so it has the store if the `dataDir` has.
 import { existsSync } from 'node:fs'
@@ -6,29 +6,38 @@ import { link } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
 import { makeDirectory, syncDirectory } from '../../disk/node-disk.ts'
-import { type Backup, saveDataDirs, writeBackup } from '../../hosting/backup.ts'
+import { type Backup, type BackupOptions, saveDataDirs, writeBackup } from '../../hosting/backup.ts'
+import { POSTGRES } from '../../hosting/data-copy.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import { environmentOf } from '../../hosting/recording/recorded.ts'
-import { STORE_FILE } from '../../store/description.ts'
+import { STORE_FILE, type StoreDescription } from '../../store/description.ts'
 import { backupStore } from '../../store/sql/backup.ts'
 /** The system compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
-export const backUp = (system: Sends, folder: string): Promise<Backup> => writeBackup(system, folder, saveEverything)
+export function backUp(
+  system: Sends,
+  store: StoreDescription | undefined,
+  folder: string,
+  options?: BackupOptions,
+): Promise<Backup> {
+  return writeBackup(system, folder, (_, draft) => saveEverything(system, store, draft), options)
+}
 
-async function saveEverything(system: Sends, folder: string): Promise<Partial<Backup>> {
-  const { node, store } = receiver(system).core.platform
+async function saveEverything(
+  system: Sends,
+  store: StoreDescription | undefined,
+  folder: string,
+): Promise<Partial<Backup>> {
+  const { node } = receiver(system).core.platform
   const saved = node === undefined ? {} : await saveDataDirs(system, folder)
-  const file = store?.file
-  if (file === undefined || !existsSync(file)) {
-    if (existsSync(folder) || file !== undefined) return saved
-    throw new InvalidCall(
-      `there is nothing to back up: ${store ? 'use pg_dump for PostgreSQL' : 'no node has a dataDir'}`,
-    )
-  }
+  const file = store?.kind === 'sqlite' ? store.path : undefined
+  if (store === undefined && !existsSync(folder))
+    throw new InvalidCall('there is nothing to back up: this node has no store, and no node has a dataDir')
+  if (store === undefined || (file !== undefined && !existsSync(file))) return saved
   const copy = join(folder, STORE_FILE)
-  await backupStore({ kind: 'sqlite', path: file }, copy)
-  if (node?.dataDir !== undefined && file.startsWith(node.dataDir + sep)) {
+  await backupStore(store, copy)
+  if (node?.dataDir !== undefined && file?.startsWith(node.dataDir + sep)) {
     const inNode = join(folder, environmentOf(system).node!, relative(node.dataDir, file))
     makeDirectory(dirname(inNode))
     // some file systems have no hard links
@@ -36,5 +45,9 @@ async function saveEverything(system: Sends, folder: string): Promise<Partial<Ba
     syncDirectory(dirname(inNode))
   }
   const { stores = [], omitted = [] } = saved
-  return { ...saved, stores: [...stores, STORE_FILE], omitted: omitted.filter(({ path }) => path !== file) }
+  return {
+    ...saved,
+    stores: [...stores, STORE_FILE],
+    omitted: omitted.filter(({ path }) => path !== (file ?? POSTGRES)),
+  }
 }
