@@ -68,7 +68,7 @@ export interface StepOptions<T> {
   /**
    * With true, `undo` also runs if the step has thrown a refusal, and must ask `tookEffect` what to undo. False says
    * that such a step leaves nothing behind.
-   * @default it is not undone, and the run is reported if one of the step's calls has changed an actor
+   * @default it is not undone. If one of its calls has changed an actor, the run is stuck until this is set
    */
   readonly undoRefused?: boolean | undefined
   /**
@@ -98,7 +98,7 @@ export interface ReceiveOptions {
 
 /** The options of `ctx.start`. */
 export interface StartOptions {
-  /** The key of the new run. If that run exists already, it is not started again. @default a key of its own */
+  /** The key of the new run. If that run exists, it is not started again, and `ctx.child` refuses another input. @default a key of its own */
   readonly key?: string | undefined
   /** The name under which the other workflow's group was spawned. @default the name of that workflow */
   readonly group?: string | undefined

@@ -19,6 +19,8 @@ export interface WorkflowDefinition<Input, Result, Signals, Fields = IndexFields
   readonly version?: number
   /** How long a run stays in the store after it has ended, in ms. It may be `Infinity`. @default 30 days */
   readonly keep?: number
+  /** The same for a run that has failed. @default `keep` if that is set, or else until it is retried or deleted */
+  readonly keepFailed?: number
   /**
    * Limits the runs, from their first step to their end. Others wait with the status `'queued'`. A function chooses the
    * limit by the input.
@@ -52,6 +54,7 @@ const DEFINITION_RULES = {
   name: 'any',
   version: 'number',
   keep: 'any',
+  keepFailed: 'any',
   limit: 'any',
   index: 'any',
   input: 'any',
@@ -62,10 +65,11 @@ const DEFINITION_RULES = {
 /** Validates a definition for JavaScript callers. `behavior` checks the name and the version. Throws InvalidCall. */
 export function checkWorkflow(definition: AnyDefinition): void {
   checkOptions('workflow', definition, DEFINITION_RULES)
-  const { name, keep, limit, index, input, signals = {}, run } = definition
+  const { name, keep, keepFailed, limit, index, input, signals = {}, run } = definition
   const what = `workflow '${checkLabel('the name of a workflow', name)}'`
   checkFunction(`${what}: run`, run)
   if (keep !== undefined) checkDuration(`${what}: keep`, keep)
+  if (keepFailed !== undefined) checkDuration(`${what}: keepFailed`, keepFailed)
   if (limit !== undefined && typeof limit !== 'function') checkLimit(`${what}: limit`, limit)
   if (index !== undefined) checkFunction(`${what}: index`, index)
   if (input !== undefined) checkSchema(`${what}: input`, input)

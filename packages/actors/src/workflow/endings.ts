@@ -6,18 +6,14 @@
 // - Any other phase is returned at once, so no handler runs between the commit and the change of phase.
 import { continueAsNew } from './begin.ts'
 import type { Call } from './execution.ts'
-import { describeCall, type JournalEntry, type RunOutcome, toStored } from './journal/journal.ts'
+import { FIRST_INPUT_ROW, INPUT_ROW, type RunOutcome, toStored } from './journal/journal.ts'
 import type { Task } from './journal/ledger.ts'
 import type { TryOut } from './journal/replay.ts'
-import { EFFECTS } from './run-store.ts'
 import { Cancelled } from './status.ts'
 import type { StepOwner, Steps } from './steps/steps.ts'
 import { describeError, fromThrown } from './thrown.ts'
 import { notifySomeParents, serveNextParents } from './waiting/parents.ts'
 import { findUnheard } from './waiting/unheard-signals.ts'
-
-/** How many calls the report of a step that is not undone names. */
-const MAX_NAMED_CALLS = 5
 
 export type NextPhase = 'left' | 'awaitingAttempts' | Promise<'driving'>
 
@@ -49,6 +45,7 @@ export class Endings {
   readonly #run: EndingRun
   /** The warning of a signal that the run has taken for nothing. It is stored with the run's end. */
   #unheard: string | undefined
+  #hasKeptInput = false
 
   constructor(run: EndingRun) {
     this.#run = run
@@ -69,12 +66,11 @@ export class Endings {
     const suspects = execution.takeSuspectReceives()
     if (suspects.length > 0 && !store.state.isCancelled) return this.#findUnheard(suspects, stored)
     const { failedEntry, error, continues } = execution
+    if (continues && store.state.continued === undefined && !this.#hasKeptInput) return this.#keepFirstInput()
     const failed = failedEntry && { failedIndex: failedEntry.index, failedStep: failedEntry.name }
     ledger.defer(() => Object.assign(store.state, failed))
     if (continues && 'value' in stored) return this.#commitLast(() => continueAsNew(store, stored.value))
     if (notifySomeParents(store, stored, change => this.#run.transact(change))) return this.#awaitStore()
-    if ('error' in stored && execution.partialSteps.length > 0)
-      ledger.defer(() => store.warn(EFFECTS, describeNotUndone(execution.partialSteps)))
     return this.#commitEnd(stored, failedEntry?.thrown ? fromThrown(failedEntry.thrown) : error)
   }
 
@@ -113,6 +109,15 @@ export class Endings {
   async #findUnheard(suspects: Call[], outcome: RunOutcome): Promise<'driving'> {
     await this.#run.catchUp()
     this.#unheard = await findUnheard(this.#run.store, suspects, outcome, this.#run.tryOut)
+    return 'driving'
+  }
+
+  /** Callers that come later are compared with the input from before `continueAsNew` (reused-keys.ts). */
+  async #keepFirstInput(): Promise<'driving'> {
+    const { store, ledger } = this.#run
+    await this.#run.stored()
+    ledger.setRow(FIRST_INPUT_ROW, await store.keyData.readRow(INPUT_ROW))
+    this.#hasKeptInput = true
     return 'driving'
   }
 
@@ -155,10 +160,4 @@ export class Endings {
     })
     return 'left'
   }
-}
-
-function describeNotUndone([first, ...others]: readonly JournalEntry[]): string {
-  const calls = first!.calls?.slice(0, MAX_NAMED_CALLS).join(', ') ?? 'an actor'
-  const more = others.length === 0 ? '' : `, like ${others.length} more`
-  return `${describeCall(first!)} was refused after it had called ${calls}, and is not undone${more}; set undoRefused: true and let its undo ask step.tookEffect, or false if nothing is left to undo`
 }

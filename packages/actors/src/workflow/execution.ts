@@ -12,7 +12,8 @@ import { scopeOwner } from '../core/turns/scope-owner.ts'
 import { fromRefusal, toRefusal } from '../core/values/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import { mayGoUnhandled } from '../core/actors/harmless-rejections.ts'
-import type { AsyncContext } from '../core/platform.ts'
+import type { AsyncContext, ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
+import { SeededValues } from '../hosting/seeded-values.ts'
 import { MAX_GROUP_BYTES, MAX_NAME_BYTES } from '../store/names.ts'
 import type { ChildOptions, ReceiveOptions, Step, StepOptions, UndoStep, WorkflowContext } from './context.ts'
 import { type AnyDefinition, definitionOf, type WorkflowFunction } from './definition.ts'
@@ -24,6 +25,8 @@ import {
   type Journal,
   type JournalEntry,
   keyOfCall,
+  type Moment,
+  momentOf,
   type RunOutcome,
   toStored,
 } from './journal/journal.ts'
@@ -67,12 +70,19 @@ export interface RunFacts {
   readonly version: number
   /** The time that `ctx.now` returns before the first outcome. */
   readonly beganAt: number
+  /** The time of `Date` before the first outcome. Unlike `beganAt`, it outlasts a retry. */
+  readonly firstBeganAt: number
   readonly log: Log
   readonly asyncContext: AsyncContext | undefined
+  readonly replayedGlobals: ReplayedGlobals
+  /** Returns the secret from which the function's random numbers and ids follow. */
+  seed(): string
   isCancelled(): boolean
   progress(value: unknown): void
   /** Is called when the function has used `ctx` at a moment that no replay can reproduce. `fault` is then set. */
   onFault(): void
+  /** Is called when the function waits for a signal that the loser of a race has taken. */
+  onLostSignal?(why: string): void
   /** Copies a value that the function may change later. Needed only if undos and children are run. */
   copy?(value: unknown): unknown
   /** Needed only if undos are run. */
@@ -80,6 +90,8 @@ export interface RunFacts {
 }
 
 const NO_OPTIONS = {}
+/** How many calls the description of a step that is refused halfway names. */
+const MAX_NAMED_CALLS = 5
 /** Makes functions that take an actor's `ctx`, such as `rows` or a resource's `of`, refuse that of a workflow clearly. */
 const NO_ACTOR: object = {
   [scopeOwner](): never {
@@ -103,8 +115,6 @@ export class Execution {
   continues = false
   /** The refusal for which the run's steps are being undone. */
   undoingFor: Refusal | undefined
-  /** The refused steps that have taken effect in part, and that neither their undo nor their own code takes back. */
-  readonly partialSteps: JournalEntry[] = []
 
   readonly #facts: RunFacts
   readonly #counts = new Map<string, number>()
@@ -114,16 +124,20 @@ export class Execution {
   readonly #unheard: UnheardSignals
   #time: number
   #round = 0
-  /** True from the delivery of an outcome until `advance`. Only then may the function use `ctx`. */
-  #isReacting = false
+  /** The time of `Date`. */
+  #dateTime = -Infinity
+  /** Set from the delivery of an outcome until `advance`. Only then may the function use `ctx`. */
+  #reaction: ReplayedValues | undefined
   #hasSeenCancel = false
+  /** True if the journal shows that the function has ended before. */
+  #hasEndedBefore = false
   #end: { readonly value: unknown } | { readonly error: unknown } | undefined
   #isClosing = false
 
   constructor(facts: RunFacts) {
     this.#facts = facts
     this.#time = facts.beganAt
-    this.#unheard = new UnheardSignals(facts.log)
+    this.#unheard = new UnheardSignals(why => facts.onLostSignal?.(why))
   }
 
   /** True if the function has ended, so that `fateOf` may have changed for calls that are open. */
@@ -147,8 +161,9 @@ export class Execution {
   }
 
   /** Calls the function. Let the microtasks run, and then call `advance`. */
-  start(run: WorkflowFunction, input: unknown): void {
-    this.#isReacting = true
+  start(run: WorkflowFunction, { input, ended, open }: Journal): void {
+    this.#hasEndedBefore = [...ended, ...open].some(({ kind, status }) => kind === 'undo' || status === 'abandoned')
+    this.#react([0, this.#facts.firstBeganAt])
     new Promise(resolve => resolve(this.#scoped(() => run(this.#context(), input)))).then(
       value => void (this.#end ??= { value }),
       (error: unknown) => void (this.#end ??= { error: refusalIn(error) ?? error }),
@@ -167,7 +182,7 @@ export class Execution {
     this.#time = Math.max(this.#time, entry.endedAt!)
     this.#round++
     this.#unheard.onOutcome(call, entry)
-    this.#isReacting = true
+    this.#react(momentOf(entry))
     if (entry.status === 'cancelled') this.#hasSeenCancel = true
     if (entry.error === undefined) call.promise!.resolve(entry.value)
     // a branch that the function awaits only later passes this on, and must not end the process by that
@@ -177,7 +192,7 @@ export class Execution {
 
   /** Takes note of what the function has done with its last outcome. It may set `fault` or `outcome`, or open an undo. It may be called again, as after a cancel. */
   advance(): void {
-    this.#isReacting = false
+    this.#reaction = undefined
     if (!this.#isClosing) this.#checkEnd()
     if (!this.#isClosing || this.open.size > 0) return
     this.undoingFor = this.#failure()
@@ -214,6 +229,13 @@ export class Execution {
     return idempotencyKeyOf(this.#facts.id, entry)
   }
 
+  #react([index, time]: Moment): void {
+    const { replayedGlobals, seed } = this.#facts
+    this.#dateTime = Math.max(this.#dateTime, time)
+    this.#reaction = new SeededValues(replayedGlobals, this.#dateTime, () => `${seed()} ${index} ${time}`)
+    replayedGlobals.beginReaction()
+  }
+
   /** Keeps the rejections of the function's branches from the process, which each replay would end again. */
   #scoped(run: () => unknown): unknown {
     const { log } = this.#facts
@@ -221,20 +243,27 @@ export class Execution {
       if (!(toRefusal(reason) instanceof Refusal))
         log.warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
     }
-    return runAs(this.#facts, { onRejection }, run)
+    return runAs(this.#facts, { onRejection, replayed: () => this.#reaction }, run)
   }
 
   #checkEnd(): void {
-    const isCancelled = this.#facts.isCancelled()
+    // A cancel ends a function that a bug had stopped, so that a stuck run can be undone. Its clean-up must be sound.
+    const endsAnyway = this.#facts.isCancelled() && (!this.#hasSeenCancel || this.#hasEndedBefore)
     if (this.#end === undefined) {
       if (this.open.size > 0) return
-      if (!isCancelled) return this.#fail('its code awaits something that is not from ctx; do that in a step')
+      if (!endsAnyway) return this.#fail('its code awaits something that is not from ctx; do that in a step')
       this.#end = { error: Cancelled() }
     }
-    if ('error' in this.#end && !(this.#end.error instanceof Refusal) && !isCancelled)
+    if ('error' in this.#end && !endsAnyway && !this.#isMeant(this.#end.error))
       return this.#fail(`its code has thrown ${describeError(this.#end.error)} (to make a run fail, throw a refusal)`)
     this.#isClosing = true
     this.#unheard.onReaction()
+  }
+
+  /** True for a refusal, and in a cancelled run for an error that only wraps Cancelled. */
+  #isMeant(error: unknown): boolean {
+    const cause = (error as Error | undefined)?.cause
+    return error instanceof Refusal || (this.#hasSeenCancel && Cancelled.is(cause))
   }
 
   /** True for a call made just before the return. It has lost no race: its `await` was left out, so it has to run. */
@@ -264,8 +293,10 @@ export class Execution {
     const mayHaveActed = 'value' in entry || (entry.status !== 'refused' && entry.attempts !== undefined)
     if (undo === undefined) return
     const options: StepOptions<never> = request.kind === 'step' ? request.options : NO_OPTIONS
-    if (entry.status === 'refused' && entry.hasActed && options.undoRefused !== false) this.partialSteps.push(entry)
-    if (!mayHaveActed && entry.status !== 'done') return
+    const isPartial = entry.status === 'refused' && entry.hasActed === true
+    if (isPartial && options.undoRefused === undefined)
+      return void this.#undos.push(() => this.#fail(describePartial(entry)))
+    if (!mayHaveActed && entry.status !== 'done' && !(isPartial && options.undoRefused)) return
     const result = typeof entry.value === 'object' ? (this.#facts.copy?.(entry.value) ?? entry.value) : entry.value
     const undoes = this.idempotencyKeyOf(entry)
     const work = async (step: Step): Promise<void> =>
@@ -299,7 +330,7 @@ export class Execution {
   #call(name: string, request: Request): Promise<never> {
     const promise = Promise.withResolvers<unknown>()
     promise.promise.catch(ignore) // the function may await it later, or never
-    if (this.#isReacting) this.#open(name, this.#nextCount(request.kind, name), request, promise)
+    if (this.#reaction !== undefined) this.#open(name, this.#nextCount(request.kind, name), request, promise)
     else this.#refuseLateCall(describeCall({ kind: request.kind, name, count: 1 }))
     return tracked(promise.promise) as Promise<never>
   }
@@ -307,11 +338,11 @@ export class Execution {
   #refuseLateCall(call: string): void {
     if (this.#isClosing) return
     this.#fail(`its code comes to ${call} inside a step, or after it has awaited something that is not from ctx`)
-    this.#facts.onFault()
+    this.#outside(() => this.#facts.onFault())
   }
 
   #continueAsNew(input: unknown): Promise<never> {
-    if (!this.#isReacting) this.#refuseLateCall('ctx.continueAsNew')
+    if (this.#reaction === undefined) this.#refuseLateCall('ctx.continueAsNew')
     else if (this.#end === undefined) {
       this.#end = { value: this.#snapshot(input) }
       this.continues = true
@@ -319,15 +350,22 @@ export class Execution {
     return new Promise(ignore)
   }
 
+  /** What the function sets off, such as a listener or the start of steps, must not read its time and random numbers. */
+  #outside(work: () => void): void {
+    runAs(this.#facts, {}, work)
+  }
+
   #context(): WorkflowContext<Record<string, unknown>> {
     const facts = this.#facts
+    const writer = (level: keyof Log) => (text: string, data?: unknown) =>
+      this.#outside(() => facts.log[level](text, data))
     return {
       ...NO_ACTOR,
       key: facts.key,
       version: facts.version,
-      log: facts.log,
+      log: { info: writer('info'), warn: writer('warn'), error: writer('error') },
       now: () => this.#time,
-      progress: value => facts.progress(value),
+      progress: value => this.#outside(() => facts.progress(value)),
       step: (name, work, options = NO_OPTIONS) => {
         checkLabel('the name of a step', name)
         checkFunction(`the work of step '${name}'`, work)
@@ -381,6 +419,11 @@ export class Execution {
       return input // the start of that run reports why it cannot be stored
     }
   }
+}
+
+function describePartial(step: JournalEntry): string {
+  const calls = step.calls?.slice(0, MAX_NAMED_CALLS).join(', ') ?? 'an actor'
+  return `${describeCall(step)} was refused after it had called ${calls}; set undoRefused: true and let its undo ask step.tookEffect, or false if nothing is left to undo`
 }
 
 /** Returns a refusal itself, or the first one of a `Promise.any` whose branches have all refused. */

@@ -1,6 +1,6 @@
 // What the handlers of a run do: start it, signal it, cancel it, and take the messages of other runs.
 //
-// Invariant: each function is one transaction, and reads no rows. Whatever needs the journal is left to the loaded run.
+// Invariant: each function is one transaction, and reads no entries. Whatever needs the journal is left to the loaded run.
 import { Refusal } from '../core/errors.ts'
 import type { TraceHeaders } from '../core/trace.ts'
 import { begin } from './begin.ts'
@@ -10,6 +10,7 @@ import { isLimiterKey } from './limits/limiter-protocol.ts'
 import { addParent, removeParent } from './waiting/parents.ts'
 import { forgetRun } from './waiting/results.ts'
 import type { Resident } from './resident.ts'
+import { checkSameInput } from './reused-keys.ts'
 import type { Watcher } from './run-state.ts'
 import { addSignal, reportUnreceived } from './waiting/signals.ts'
 import { Cancelled } from './status.ts'
@@ -80,18 +81,34 @@ export function onDue(run: Resident): void {
   run.goOn()
 }
 
-export function onChildStart(run: Resident, request: ChildStart): void {
-  const { input, parent, isAwaited, trace, reserved } = request
+export function onChildStart(run: Resident, request: ChildStart): Promise<void> | void {
+  return ifSameInput(run, request, () => startForParent(run, request))
+}
+
+/** Calls `proceed`, unless the parent would get the result of another input. The parent is then refused. */
+export function ifSameInput(run: Resident, request: ChildStart, proceed: () => void): Promise<void> | void {
+  const { status, nextParents } = run.state
+  // a child that its parents have left starts again with the input of the next one
+  if (status === 'new' || !request.isAwaited || nextParents?.length === 0) return proceed()
+  return checkSameInput(run, request.input).then(proceed, (error: unknown) => refuseParent(run, request, error))
+}
+
+export function startForParent(run: Resident, request: ChildStart): void {
+  const { input, parent, trace, reserved } = request
   // a start that has failed may have been passed by its grant, which has then gone back
   const isLate = run.keyData.handling!.delivery!.message.tries > 0
   try {
     if (run.state.status === 'new' && start(run, input, trace, isLate ? undefined : reserved)) run.state.parent = parent
     addParent(run, request)
   } catch (error) {
-    // a refusal would drop the message, and the parent would wait for ever
-    if (!(error instanceof Refusal)) throw error
-    if (isAwaited) run.notify(parent, { error: { code: error.code, message: describeError(error) } })
+    refuseParent(run, request, error)
   }
+}
+
+/** To throw a refusal would drop the message, and the parent would wait for ever. */
+function refuseParent(run: Resident, { parent, isAwaited }: ChildStart, error: unknown): void {
+  if (!(error instanceof Refusal)) throw error
+  if (isAwaited) run.notify(parent, { error: { code: error.code, message: describeError(error) } })
 }
 
 export function onChildCancel(run: Resident, parent: Watcher): void {

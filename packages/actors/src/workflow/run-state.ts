@@ -42,6 +42,10 @@ export interface RunState {
   startedAt?: number
   /** When the workflow's function was first called. With a limit, that is after the start. */
   beganAt?: number
+  /** After a retry: the first `beganAt`. */
+  firstBeganAt?: number
+  /** The secret behind the function's random numbers and ids, once it has drawn one. */
+  seed?: string
   endedAt?: number
   outcome?: RunOutcome
   why?: string
@@ -56,6 +60,8 @@ export interface RunState {
   /** True from a retry or `continueAsNew` until the old journal is deleted. `failure` is set until the retry's plan is stored. */
   isRewinding?: true
   failure?: Failure
+  /** True if the retry of this `failure` may skip steps that the function has compensated. */
+  isForced?: true
   steps: OpenStep[]
   finished: number
   progress?: unknown

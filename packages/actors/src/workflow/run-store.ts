@@ -119,9 +119,14 @@ export class RunStore {
 
   /** Sets the time at which a key that is not, or no longer, under way is deleted. */
   expireAfterKeep(): void {
-    const { keep = DEFAULT_KEEP_MS } = this.definition
+    const keep = this.#keepMs
     const { endedAt } = this.state
     this.setAlarm(endedAt === undefined ? this.now() + Math.max(keep, MIN_KEEP_UNSTARTED_MS) : endedAt + keep, false)
+  }
+
+  get #keepMs(): number {
+    const { keep, keepFailed = keep } = this.definition
+    return this.state.status === 'failed' ? (keepFailed ?? Infinity) : (keep ?? DEFAULT_KEEP_MS)
   }
 
   /** Reports that the run needs attention, and lists it as a problem. It keeps its status. */
@@ -134,7 +139,7 @@ export class RunStore {
   /** False if the run is deleted before an operator is likely to see it. */
   get #isListed(): boolean {
     const { status, endedAt } = this.state
-    return endedAt === undefined ? status !== 'new' : (this.definition.keep ?? DEFAULT_KEEP_MS) >= REMEMBERED_MS
+    return endedAt === undefined ? status !== 'new' : this.#keepMs >= REMEMBERED_MS
   }
 
   clearWarning(topic: string): void {

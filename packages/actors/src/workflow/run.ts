@@ -81,6 +81,8 @@ export class Run implements StepOwner, EndingRun {
   #isMuted = false
   /** True if the function has used `ctx` out of turn, so that a step may wait for it in vain. */
   #isMisused = false
+  /** The seed that the function has drawn from. The next commit stores it, before any step can use a value. */
+  #seed: string | undefined
   #idle: PromiseWithResolvers<void> | undefined
 
   constructor(store: RunStore & RunListener) {
@@ -153,7 +155,7 @@ export class Run implements StepOwner, EndingRun {
     const { store } = this
     const { keyData } = store
     keyData.transact(() => {
-      if (!isLoading(this.#phase)) this.ledger.write()
+      if (!isLoading(this.#phase)) this.#write()
       // a run with work is due at once, so that its next actor starts without delay
       if (store.state.isBusy || !awaitsWake(this.#phase)) store.setAlarm(store.now(), true)
     })
@@ -195,20 +197,28 @@ export class Run implements StepOwner, EndingRun {
 
   #facts(): RunFacts {
     const { store } = this
-    const { id, version, beganAt } = store.state
+    const { id, version, beganAt, firstBeganAt = beganAt! } = store.state
+    const { asyncContext, replayedGlobals } = store.keyData.core.platform
     return {
       id,
       version,
       beganAt: beganAt!,
+      firstBeganAt,
       key: store.keyData.key,
       log: this.#log(),
-      asyncContext: store.keyData.core.platform.asyncContext,
+      asyncContext,
+      replayedGlobals: replayedGlobals!,
+      seed: () =>
+        (this.#seed ??=
+          store.state.seed ?? observers.get(store.keyData.core)?.seedOf(store.state) ?? replayedGlobals!.newSecret()),
       isCancelled: () => store.state.isCancelled === true,
       progress: value => this.#setProgress(value),
       onFault: () => {
         this.#isMisused = true
         this.wake()
       },
+      // a replay passes the place, so `resume` accepts the loss
+      onLostSignal: why => void (this.#isMuted || store.state.isCancelled || this.getStuck(why, true)),
       undoQuestions: (...step) => undoQuestions(store.keyData, ...step),
       copy: value => store.copy(value, 'result'),
     }
@@ -227,8 +237,11 @@ export class Run implements StepOwner, EndingRun {
     const { keyData, definition, state } = this.store
     const run = observers.get(keyData.core)?.wrap(definition.run, keyData, state) ?? definition.run
     const mismatch = this.store.versionMismatch ?? (await replay(this.execution, run, journal, this.#quiet))
-    if (mismatch !== undefined) this.getStuck(mismatch, false, this.execution.error)
     this.#isMuted = false
+    if (mismatch === undefined) return
+    this.getStuck(mismatch, false, this.execution.error)
+    // a journal from before 0.9.0 may follow from real random numbers, which another seed may fit
+    this.#seed = undefined
   }
 
   readonly tryOut: TryOut = journal => tryOut(this.#facts(), this.store.definition.run, journal, this.#quiet)
@@ -526,9 +539,14 @@ export class Run implements StepOwner, EndingRun {
 
   transact(change: () => void): void {
     this.store.keyData.transact(() => {
-      this.ledger.write()
+      this.#write()
       change()
     })
+  }
+
+  #write(): void {
+    if (this.#seed !== undefined) this.store.state.seed = this.#seed
+    this.ledger.write()
   }
 
   /** Makes the run stuck without writing its journal. Its next replay starts from what the store has. */

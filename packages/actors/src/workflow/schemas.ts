@@ -3,7 +3,6 @@
 // Invariant: a door accepts only the signals that have a schema, and never shows the results of steps.
 import type { Handler } from '../core/behaviors/definition.ts'
 import { type DependentSchema, type Schema, takes, type Validated } from '../api/takes.ts'
-import { MAX_TIMELINE_ENTRIES } from './journal/journal.ts'
 
 function schema(validate: (value: unknown) => Validated<unknown> | Promise<Validated<unknown>>): Schema {
   return { '~standard': { version: 1, vendor: 'troupe', validate } }
@@ -19,9 +18,7 @@ export const timelineSchema: Schema = schema(value => {
   const [unknown] = Object.keys(rest)
   if (unknown !== undefined) return refuse(`there is no '${unknown}'; there are after, limit`)
   if (!isInteger(after, 0, 2 ** 32)) return refuse('after must be the index of an entry')
-  return isInteger(limit, 1, MAX_TIMELINE_ENTRIES)
-    ? { value }
-    : refuse(`limit must be from 1 to ${MAX_TIMELINE_ENTRIES}`)
+  return isInteger(limit, 1, Infinity) ? { value } : refuse('limit must be an integer, 1 or more')
 })
 
 const isInteger = (value: unknown, min: number, max: number): boolean =>

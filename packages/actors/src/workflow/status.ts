@@ -147,7 +147,7 @@ export interface TimelineEntry extends OpenStep {
 export interface TimelineOptions {
   /** Lists the entries after this `index`. @default from the first */
   readonly after?: number | undefined
-  /** The maximum number of entries, up to 1,000. @default 100 */
+  /** The maximum number of entries. @default all */
   readonly limit?: number | undefined
   /** Includes the results and stacks of steps. A door does not accept this option. @default `false` */
   readonly values?: boolean | undefined

@@ -18,7 +18,15 @@ import { onGrant, onPermitCheck } from './limits/permit-handlers.ts'
 import { paceStart } from './limits/start-pacer.ts'
 import { checkLabel } from './options.ts'
 import { Resident } from './resident.ts'
-import { changeIf, deleteRun, onChildRetry, retry, type RunChange } from './retries/retry-handlers.ts'
+import {
+  changeIf,
+  deleteRun,
+  onChildRetry,
+  retry,
+  type RetryOptions,
+  type RunChange,
+} from './retries/retry-handlers.ts'
+import { checkSameInput } from './reused-keys.ts'
 import * as runs from './run-handlers.ts'
 import { runIndexOf } from './run-index.ts'
 import { newRunState, runInfoOf, type RunState } from './run-state.ts'
@@ -54,7 +62,7 @@ export interface RunMethods<Input, Result, Signals> {
   start(...input: InputArguments<Input>): boolean
   /** Waits for the end of the run, and gives its result or throws its refusal. Give the ask a deadline that is long enough. */
   result(): Result
-  /** `start` and `result` in one call. */
+  /** `start` and `result` in one call. It refuses if the run has started with another input. */
   run(...input: InputArguments<Input>): Result
   /** Stores a signal until the run receives it. The run need not have started. False: it has ended. */
   signal(...signal: SignalArguments<Signals>): boolean
@@ -66,9 +74,9 @@ export interface RunMethods<Input, Result, Signals> {
   resume(): boolean
   /**
    * Makes a failed run go on from the step that has failed, after doing again what was undone. It resumes a stuck run.
-   * False: it is neither.
+   * False: it is neither. Without `force`, it refuses to skip steps that a `catch` or `finally` may have taken back.
    */
-  retry(): boolean
+  retry(options?: { readonly force?: boolean }): boolean
   /** Deletes a run that has ended, so that its key is free again. False: it has not started, or is under way. */
   delete(): boolean
   /** Where the run stands. A page can follow it live. */
@@ -169,6 +177,7 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
   return {
     start: withInput(async (ctx, value) => await start(ctx, value)),
     run: withInput(async (ctx, value) => {
+      if (ctx.state.status !== 'new') await checkSameInput(residentOf(ctx), value)
       await start(ctx, value)
       return result(ctx)
     }),
@@ -185,8 +194,8 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
     [DUE]: own(runs.onDue),
     [GRANTED]: own(onGrant),
     [CHECK_PERMIT]: (ctx: Ctx, check: PermitCheck) => onPermitCheck(residentOf(ctx), check, () => ctx.later()),
-    [CHANGE_IF]: (ctx: Ctx, status: string, change: RunChange) =>
-      changeIf(residentOf(ctx), status, change, () => ctx.later()),
+    [CHANGE_IF]: (ctx: Ctx, status: string, change: RunChange, options?: RetryOptions) =>
+      changeIf(residentOf(ctx), { status, change, options }, () => ctx.later()),
     [START_CHILD]: own(runs.onChildStart),
     [RETRY_CHILD]: own(onChildRetry),
     [CANCEL_CHILD]: own(runs.onChildCancel),

@@ -3,7 +3,7 @@
 // Invariants:
 // - The platform's async context holds a RunningCode or nothing, and only this file reads it.
 // - A plain handler runs without a record, because setting one costs many times as much as a short turn.
-import type { Platform } from '../platform.ts'
+import type { Platform, ReplayedValues } from '../platform.ts'
 import type { Asker, Chain } from './ask.ts'
 import type { RevocableTurn } from './revocable-turn.ts'
 
@@ -24,6 +24,8 @@ interface RunningCode {
   readonly lock?: object
   /** Takes the unhandled rejections of a workflow's function, where a branch may fail days before it is awaited. */
   readonly onRejection?: (reason: unknown) => void
+  /** In a workflow's function: its time and random numbers, while it reacts to an outcome. */
+  readonly replayed?: () => ReplayedValues | undefined
 }
 type Carrier = { readonly asyncContext?: Platform['asyncContext'] | undefined }
 

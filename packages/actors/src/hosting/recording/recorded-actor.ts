@@ -20,6 +20,7 @@ import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { type ActorId, InvalidCall, Refusal, type TroupeError, UnknownMethod } from '../../core/errors.ts'
 import type { Feed, FeedData } from '../../core/feeds/feed.ts'
 import { Settled } from '../../core/groups/settled.ts'
+import type { ReplayedGlobals } from '../../core/platform.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
@@ -27,6 +28,7 @@ import { bareObjectsIn } from './bare-objects.ts'
 import { receiver, type Sends } from '../host.ts'
 import type { Sealed } from './recorded.ts'
 import { type Answered, NotDeterministic, Recording, type Timer, type Wanted, type Watch } from './recording.ts'
+import { RecordedValues } from './recorded-values.ts'
 import { recordingContext } from './recording-context.ts'
 import type { Context } from '../../core/context/context.ts'
 
@@ -95,6 +97,7 @@ export class RecordedActor {
   readonly #recording: Recording
   /** True if the behavior, or one that it wraps, has the trait `grantsLeases`. */
   readonly grantsLeases: boolean
+  readonly #globals: ReplayedGlobals | undefined
   #stateStrings: StringHashes = new Map()
 
   /** `self` is the ref of the whole replicated actor, by which other actors address this one. Throws InvalidCall. */
@@ -103,6 +106,9 @@ export class RecordedActor {
     if (!(routed instanceof RoutedRef)) throw new InvalidCall('RecordedActor: self is a ref of a group')
     this.#recording = new Recording(receiver(by).core, behavior as unknown as BehaviorValue, routed)
     this.grantsLeases = grantsLeases(this.#recording.cell.address.protocol)
+    // The lock server reads no globals, so a program that only takes locks keeps them as they are.
+    this.#globals = this.grantsLeases ? undefined : this.#recording.core.platform.replayedGlobals
+    this.#globals?.install()
   }
   /** @internal */
   get [recordingOf](): Recording {
@@ -341,7 +347,7 @@ export class RecordedActor {
     let failure: Outcome['failure']
     let hasReturned = false
     try {
-      let value = run(ctx)
+      let value = this.#withValuesOf(at, () => run(ctx))
       if (value instanceof Settled) value = value.value
       if (isPromise(value)) {
         Promise.resolve(value).catch(() => {}) // avoid an unhandled rejection
@@ -364,6 +370,10 @@ export class RecordedActor {
     this.#notifySubscribers(answer, this.isReadonly(method) || (method === FOLLOW && call.args[3] === true))
     ctx.end()
     return { handler: method, answer, wanted: recording.effects, failure }
+  }
+  #withValuesOf({ time, seed }: Moment, run: () => unknown): unknown {
+    const globals = this.#globals
+    return globals === undefined ? run() : globals.during(new RecordedValues(globals, this.#recording, time, seed), run)
   }
   #notifySubscribers(answer: Answered, isReadonly: boolean): void {
     const { feed } = this.#recording.cell.extra!

@@ -7,7 +7,6 @@ import type { StoreClient } from '../../store/client.ts'
 import {
   INPUT_ROW,
   type JournalEntry,
-  MAX_TIMELINE_ENTRIES,
   type Notice,
   NOTICE_PREFIX,
   timelineQuery,
@@ -19,6 +18,9 @@ import { stackOf } from '../../workflow/thrown.ts'
 import { shownText, valueText, withoutLogins } from '../value-text.ts'
 import type { KeyTarget, RunDetail, StepRow } from '../views.ts'
 import { MAX_LISTED_VALUE_CHARS, storedText } from './store.ts'
+
+/** An operator sees this many of a run's last steps and waits. */
+const MAX_SHOWN_ENTRIES = 1_000
 
 /** The statuses of runs, those that need an operator first. A group of workflows also has limiters, with another. */
 export const RUN_STATUSES: readonly string[] = [
@@ -74,7 +76,7 @@ export async function runDetail(
   if (summary === null) return null
   const [inputs, entries, notices] = await Promise.all([
     store.rows({ group, key, prefix: INPUT_ROW, limit: 1 }),
-    store.rows({ group, key, prefix: timelineQuery().prefix, reverse: true, limit: MAX_TIMELINE_ENTRIES }),
+    store.rows({ group, key, prefix: timelineQuery().prefix, reverse: true, limit: MAX_SHOWN_ENTRIES }),
     store.rows({ group, key, prefix: NOTICE_PREFIX, limit: MAX_LISTED_SIGNALS }),
   ])
   const journal = entries.items

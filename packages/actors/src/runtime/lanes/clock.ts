@@ -14,6 +14,7 @@ import { uptime } from 'node:os'
 import { performance } from 'node:perf_hooks'
 import { isSameTime } from '../../core/membership/clock-vote.ts'
 import { machineTime } from '../time/real-time.ts'
+import { outerDate } from '../time/replayed-globals.ts'
 
 /** The zero point of a system's clock. Plain data, so that it can go into workerData. */
 export interface ClockOrigin {
@@ -67,7 +68,7 @@ export class Clock {
     this.#slept = new Float64Array(origin.slept)
     this.#offsets = new Float64Array(origin.offsets)
     this.#checkedAt = performance.now()
-    this.#wallOffset = globalThis.Date.now() - this.#checkedAt
+    this.#wallOffset = outerDate().now() - this.#checkedAt
   }
 
   /** Monotonic milliseconds since the origin, with a fraction; the same on every thread of the process. */
@@ -79,7 +80,7 @@ export class Clock {
   awake(): number {
     const localNow = performance.now()
     if (STOPS_DURING_SLEEP) {
-      const wallOffset = globalThis.Date.now() - localNow // only a hint, so a fake `Date` does no harm
+      const wallOffset = outerDate().now() - localNow // only a hint, so a fake `Date` does no harm
       if (
         Math.abs(wallOffset - this.#wallOffset) > UPTIME_RESOLUTION_MS ||
         Math.abs(localNow - this.#checkedAt) > UPTIME_CHECK_INTERVAL_MS
@@ -107,7 +108,7 @@ export class Clock {
    * jump, so never use it to measure a duration.
    */
   wall(): number {
-    const { Date: current } = globalThis // The build does not bind this, so it may be a test's fake.
+    const current = outerDate() // The build does not bind this, so it may be a test's fake.
     const shown = current.now()
     if (current.now !== machineTime && this.#noteIfFake(shown)) return shown
     const offset = this.origin.isCorrected ? this.agreedOffset() : undefined

@@ -1,5 +1,5 @@
 // Intercepts what any code can read without being given it: clocks, timers and random numbers. The function of a
-// workflow is reported for such a read, and a step of the crash test gets values that can be repeated.
+// workflow is reported for a read that is not replayed, and a step of the crash test gets values that can be repeated.
 //
 // Invariants:
 // - A read belongs to the `Reader` of its async context. Without one, it gets the real value, so other tests of the
@@ -33,6 +33,8 @@ type Source = readonly [owner: object | undefined, member: string, name: string,
 const MAX_STACK_FRAMES = 40
 const TEMPORAL_CLOCKS = ['instant', 'zonedDateTimeISO', 'plainDateTimeISO', 'plainDateISO', 'plainTimeISO']
 const TIMERS = ['setTimeout', 'setInterval']
+/** The reads whose values a run repeats in each replay. */
+const REPLAYED = new Set(['Date()', 'new Date()', 'Date.now()', 'Math.random()', 'crypto.randomUUID()'])
 
 const readers = new AsyncLocalStorage<Reader | undefined>()
 let users = 0
@@ -62,10 +64,10 @@ export async function intercepting<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Wraps a workflow's function, so that each of its reads is added to `found`, as `Date.now() at file:line:column`. */
+/** Wraps a workflow's function, and adds its unsafe reads to `found`, as `performance.now() at file:line:column`. */
 export function reportingReads(run: WorkflowFunction, found: Set<string>): WorkflowFunction {
   const reader: Reader = (name, caller) => {
-    const location = caller()
+    const location = REPLAYED.has(name) ? undefined : caller()
     if (location !== undefined) found.add(`${name} at ${location}`)
     return undefined
   }

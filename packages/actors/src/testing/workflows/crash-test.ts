@@ -45,7 +45,7 @@ export class CrashTestFailed extends Error {
 /**
  * Runs a workflow in simulated time, and crashes its process at every point: before and after each commit, and during
  * each step. Pass its group: `crashTest(sharded(order), { input })`. Rejects with CrashTestFailed if a crash changes the
- * outcome or the effects, if a run gets stuck, or if the function reads a clock or a random number outside a step.
+ * outcome or the effects, if a run gets stuck, or if the function sets a timer or reads a value that is not replayed.
  */
 export async function crashTest<Handlers extends RunHandlers, Actors = undefined, Effects = undefined>(
   group: Hosted<Keyed<Behavior<[], unknown, Handlers>>>,
@@ -178,8 +178,7 @@ class CrashTest {
       throw this.#failure(at, 'the function sets a real timer', [...timers, advice])
     }
     if (recorder.unsafeCalls.size > 0) {
-      const advice =
-        "A replay gets other values. Use ctx.now(), or a step: await ctx.step('id', () => crypto.randomUUID())."
+      const advice = 'A replay gets other values. Use Date, Math.random() or randomUUID(), or read it in a step.'
       const what = 'the function reads a clock or a random number outside a step'
       throw this.#failure(at, what, [...recorder.unsafeCalls, advice])
     }

@@ -107,6 +107,7 @@ export class Recorder {
   observerOf(thread: SimThread): WorkflowObserver {
     return {
       wrap: (run, of, state) => this.#wrap(run, of, state),
+      seedOf: ({ id }) => `${this.#deps.seed} ${this.normalize(id)}`,
       attempt: (of, call, step, work) => this.#attempt(thread, this.#describe(of, call), step, work),
     }
   }

@@ -12,6 +12,7 @@ import { readRows } from '../../persistent/state/row-reader.ts'
 import { asyncContext } from '../../runtime/threads/async-context.ts'
 import { afterMicrotasks } from '../../runtime/threads/microtasks.ts'
 import { onStrayRejection } from '../../runtime/threads/stray-rejections.ts'
+import { replayedGlobals } from '../../runtime/time/replayed-globals.ts'
 import type { JsonText, ListedKey } from '../../store/contract.ts'
 import type { StoreDescription } from '../../store/description.ts'
 import { ReadOnlyStore, type StoreReads } from '../../store/sql/read-only.ts'
@@ -56,7 +57,7 @@ export interface ReplayReport {
   readonly stuckCount: number
   /** The first 100 of those, by key. */
   readonly stuck: readonly StuckRun[]
-  /** Each place where the function has used a clock, a timer or a random number outside a step, with file and line. */
+  /** Each place where the function has used a timer, or a clock or random source that is not replayed, with file and line. */
   readonly unsafeCalls: readonly string[]
 }
 
@@ -151,12 +152,16 @@ class Replayer {
     if (state.isTerminated) return undefined // it ends without its code
     // the entries are those of a run that is over
     if (state.isRewinding) journal = { ...journal, ended: [], open: [] }
+    const beganAt = state.beganAt ?? state.startedAt!
     const facts = {
       id: state.id,
       key,
       version,
-      beganAt: state.beganAt ?? state.startedAt!,
+      beganAt,
+      firstBeganAt: state.firstBeganAt ?? beganAt,
       asyncContext,
+      replayedGlobals,
+      seed: () => state.seed ?? state.id,
       isCancelled: () => state.isCancelled === true,
     }
     return (await tryOut(facts, this.#run, journal, afterMicrotasks)).mismatch

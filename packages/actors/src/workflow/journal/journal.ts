@@ -14,13 +14,13 @@ import type { FailedAttempt, RunKey, StepKind, StepStatus, TimelineEntry, Timeli
 import { stackOf, type Thrown } from '../thrown.ts'
 
 export const INPUT_ROW = 'input'
+/** The input with which a run has started, once `continueAsNew` has replaced it. */
+export const FIRST_INPUT_ROW = 'input/first'
 export const ENTRY_PREFIX = 'step/'
 const EARLIER_PREFIX = 'earlier/'
 export const NOTICE_PREFIX = 'notice/'
 /** Numbers in row names are padded to this many digits, so that the names sort as the numbers do. */
 const ROW_NUMBER_DIGITS = 12
-const DEFAULT_TIMELINE_ENTRIES = 100
-export const MAX_TIMELINE_ENTRIES = 1_000
 const MAX_SHOWN_VALUE_CHARS = 1_000
 
 /** A Refusal as plain data. */
@@ -58,6 +58,11 @@ export interface GroupWait {
   readonly since: number
   readonly triedAt: number
 }
+
+/** The index and the end of an entry. The time and the random numbers that follow its outcome depend on them. */
+export type Moment = readonly [index: number, time: number]
+
+export const momentOf = ({ moment, index, endedAt }: JournalEntry): Moment => moment ?? [index, endedAt!]
 
 export interface JournalEntry extends CallId {
   /** The entry's position among the run's entries, from 1. */
@@ -106,6 +111,8 @@ export interface JournalEntry extends CallId {
   /** In a retry: the id of the earlier call that this one stands for, and the idempotency key that it takes over. */
   redoes?: number
   key?: string
+  /** In a retry: the moment of the earlier call, so that the function draws the ids that its finished steps have used. */
+  moment?: Moment
   /** Grows each time that the step's refused calls of actors are to run again (step-keys.ts). */
   renewals?: number
   /** When the step may first have called an actor under its key, and for how long actors keep its receipts. */
@@ -127,7 +134,7 @@ export interface EarlierCall extends Pick<CallId, 'kind' | 'name'> {
   readonly outcome?: Pick<JournalEntry, 'status' | 'value' | 'error'>
   readonly inherited?: Pick<
     JournalEntry,
-    'key' | 'renewals' | 'firstCall' | 'thrown' | 'calls' | 'sent' | 'hasActed' | 'hasManyTransactions'
+    'key' | 'renewals' | 'firstCall' | 'thrown' | 'calls' | 'sent' | 'hasActed' | 'hasManyTransactions' | 'moment'
   >
   readonly isUndone?: true
   /** Set if an earlier call of the run has started the same child. */
@@ -218,15 +225,15 @@ export function describeCall({ kind, name, count }: CallId): string {
 }
 
 /** Returns the range of rows that a page of the timeline consists of. Throws InvalidCall. */
-export function timelineQuery({ after = 0, limit = DEFAULT_TIMELINE_ENTRIES }: TimelineOptions = {}): {
+export function timelineQuery({ after = 0, limit = Infinity }: TimelineOptions = {}): {
   prefix: string
   after: string
   limit: number
 } {
   if (!(Number.isInteger(after) && after >= 0 && after < 10 ** ROW_NUMBER_DIGITS))
     throw new InvalidCall(`timeline: after is ${describeValue(after)}; it must be the index of an entry`)
-  if (!(Number.isInteger(limit) && limit >= 1 && limit <= MAX_TIMELINE_ENTRIES))
-    throw new InvalidCall(`timeline: limit is ${describeValue(limit)}; it must be from 1 to ${MAX_TIMELINE_ENTRIES}`)
+  if (!(limit === Infinity || (Number.isInteger(limit) && limit >= 1)))
+    throw new InvalidCall(`timeline: limit is ${describeValue(limit)}; it must be an integer, 1 or more`)
   return { prefix: ENTRY_PREFIX, after: entryRow(after), limit }
 }
 

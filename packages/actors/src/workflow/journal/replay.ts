@@ -29,7 +29,7 @@ export async function replay(
   journal: Journal,
   quiet: () => Promise<void>,
 ): Promise<string | undefined> {
-  execution.start(run, journal.input)
+  execution.start(run, journal)
   await quiet()
   execution.advance()
   for (const entry of journal.ended) {
@@ -49,14 +49,15 @@ export async function replay(
 
 /** Like `replay`, in an execution of its own, whose log, progress and faults reach no run. */
 export async function tryOut(
-  facts: Omit<RunFacts, 'log' | 'progress' | 'onFault'>,
+  facts: Omit<RunFacts, 'log' | 'progress' | 'onFault' | 'onLostSignal'>,
   run: WorkflowFunction,
   journal: Journal,
   quiet: () => Promise<void>,
 ): Promise<Verdict> {
   const log = { info: ignore, warn: ignore, error: ignore }
   // `ctx.progress` throws for a value that cannot be stored
-  const execution = new Execution({ ...facts, log, progress: value => facts.copy?.(value), onFault: ignore })
+  const progress = (value: unknown): unknown => facts.copy?.(value)
+  const execution = new Execution({ ...facts, log, progress, onFault: ignore, onLostSignal: ignore })
   return { mismatch: await replay(execution, run, journal, quiet), outcome: execution.outcome }
 }
 

@@ -7,11 +7,10 @@ import type { JsonText } from '../../store/contract.ts'
 import { earlierRow, isOutdatedRow, type Journal, noticeRow, readJournal, RETRY_GUARD_ROW } from './journal.ts'
 import { Ledger } from './ledger.ts'
 import type { TryOut } from './replay.ts'
-import { report } from '../reports.ts'
 import { planRetry } from '../retries/retry-plan.ts'
 import type { RunStore } from '../run-store.ts'
 
-/** If the code does not fit the journal that a retry starts from, that journal stays, and `mismatch` says why. */
+/** If the code does not fit the journal that a retry starts from, or it needs force, that journal stays, and `mismatch` says why. */
 export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Journal & { readonly mismatch?: string }> {
   const { keyData } = store
   const rows = await keyData.readRows({ limit: Infinity })
@@ -20,13 +19,15 @@ export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Jour
   const journal = readJournal(rows, text => keyData.decodeDetached(text), isPlanning ? retries - 1 : retries)
   if (!isRewinding) return journal
   if (isPlanning) {
-    const { calls, mustFit, warning } = planRetry(journal, failure)
-    const mismatch = store.state.isCancelled ? undefined : (await tryOut({ ...journal, ended: mustFit })).mismatch
+    const { calls, mustFit, objection } = planRetry(journal, failure)
+    const { isCancelled, isForced } = store.state
+    const refused = isForced ? undefined : objection
+    const mismatch = isCancelled ? undefined : (refused ?? (await tryOut({ ...journal, ended: mustFit })).mismatch)
     if (mismatch !== undefined) return { ...journal, mismatch }
     const plan = calls.map(call => [earlierRow(retries, call.id), keyData.encode(call)] as const)
     await writeRows(store, plan, () => {
       delete store.state.failure
-      if (warning !== undefined && !store.state.isCancelled) report(keyData, { kind: 'warning', why: warning })
+      delete store.state.isForced
     })
   }
   const outdated = [

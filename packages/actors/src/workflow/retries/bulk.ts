@@ -13,7 +13,7 @@ import { groupIndex } from '../../persistent/indexes/group-index.ts'
 import { checkPersistentGroup } from '../../persistent/keys.ts'
 import { PersistentThread, type StoringThread } from '../../persistent/thread.ts'
 import { compareQueued, type QueuedRun, queuedRunOf } from './queue-order.ts'
-import type { RunChange } from './retry-handlers.ts'
+import type { RetryOptions, RunChange } from './retry-handlers.ts'
 import { CHANGE_IF, START_CHILD } from '../run-store.ts'
 
 const PAGE_RUNS = 100
@@ -27,7 +27,7 @@ export type BulkChange = keyof typeof STATUSES
 export interface ChangedRuns {
   /** How many runs were retried or deleted. */
   readonly count: number
-  /** Why some runs that match may be left: they did not answer, or the index is incomplete. Then call it again. */
+  /** Why some runs that match may be left: they did not answer, their retry needs `force`, or the index is incomplete. */
   readonly incomplete?: string | undefined
 }
 export interface ChangedPage extends ChangedRuns {
@@ -36,7 +36,7 @@ export interface ChangedPage extends ChangedRuns {
   readonly queued?: readonly QueuedRun[]
 }
 /** Which runs to change. */
-export interface PageRequest {
+export interface PageRequest extends RetryOptions {
   readonly after?: string | undefined
   readonly putsOffQueued?: true
   /** Runs that were put off, in their order. They take the place of a page. */
@@ -46,11 +46,11 @@ export interface PageRequest {
 /**
  * Retries the failed runs of a workflow, or those that match: `await retryRuns(orders, { where: { step: 'charge' } })`.
  * With the status `'stuck'`, it resumes those. They keep their order in a queue. It does not wait for their
- * ends. Rejects with InvalidCall.
+ * ends. `force` is that of a run's `retry`. Rejects with InvalidCall.
  */
 export function retryRuns<B>(
   group: Keyed<B>,
-  options: { readonly where?: Where<FieldsOf<NoInfer<B>>> } = {},
+  options: { readonly where?: Where<FieldsOf<NoInfer<B>>>; readonly force?: boolean } = {},
 ): Promise<ChangedRuns> {
   return changeRuns(group, 'retry', options)
 }
@@ -66,12 +66,19 @@ export function deleteRuns<B>(
   return changeRuns(group, 'delete', options)
 }
 
-async function changeRuns(group: unknown, change: BulkChange, options: { where?: object }): Promise<ChangedRuns> {
+async function changeRuns(
+  group: unknown,
+  change: BulkChange,
+  options: RetryOptions & { where?: object },
+): Promise<ChangedRuns> {
   const refs = checkPersistentGroup(`${change}Runs`, group)
-  checkOptions(`${change}Runs`, options, { where: 'object' })
+  checkOptions(`${change}Runs`, options, { where: 'object', force: 'boolean' })
+  if (change !== 'retry') checkOptions(`${change}Runs`, options, ['where'])
   const { store } = PersistentThread.of(refs.group.core as StoringThread)
   return await changeAllPages(page =>
-    store.query(`${change}Runs`, () => changePage(refs, change, { ...options.where }, page)),
+    store.query(`${change}Runs`, () =>
+      changePage(refs, change, { ...options.where }, { ...page, force: options.force }),
+    ),
   )
 }
 
@@ -92,20 +99,21 @@ export async function changePage(
   refs: KeyedRefs,
   change: BulkChange,
   where: Where,
-  { after, putsOffQueued, queued }: PageRequest,
+  { after, putsOffQueued, queued, force }: PageRequest,
 ): Promise<ChangedPage> {
   const { name } = refs.group
   if (!refs.protocol.methods.has(START_CHILD)) throw new InvalidCall(`'${name}' is no workflow`)
   const { status = change === 'retry' ? 'failed' : undefined, ...others } = where
   if (typeof status !== 'string' || !STATUSES[change].includes(status))
     throw new InvalidCall(`name the status of the runs to ${change}; it must be one of ${STATUSES[change].join(', ')}`)
+  const apply = (run: RoutedRef): Promise<boolean> => changeRun(run, change, status, { force })
   if (queued !== undefined)
-    return await changeLists(refs, change, status, [...Map.groupBy(queued, ({ queue }) => queue).values()])
+    return await changeLists(refs, apply, [...Map.groupBy(queued, ({ queue }) => queue).values()])
   const { items, next, incomplete } = await findPage(refs, status, others, after)
   const putOff =
     change === 'retry' && putsOffQueued ? await Promise.all(items.map(({ key }) => peekQueued(refs, key))) : []
   const lists = items.flatMap((item, at) => (putOff[at] === undefined ? [[item]] : []))
-  const { count, incomplete: why = incomplete?.why } = await changeLists(refs, change, status, lists)
+  const { count, incomplete: why = incomplete?.why } = await changeLists(refs, apply, lists)
   return { count, next, incomplete: why, queued: putOff.filter(run => run !== undefined) }
 }
 
@@ -117,8 +125,7 @@ async function peekQueued({ group: { core, name: group } }: KeyedRefs, key: stri
 /** Works off the lists side by side, and each in its order. */
 async function changeLists(
   refs: KeyedRefs,
-  change: BulkChange,
-  status: string,
+  apply: (run: RoutedRef) => Promise<boolean>,
   lists: readonly (readonly { key: string }[])[],
 ): Promise<ChangedRuns> {
   let count = 0
@@ -126,7 +133,7 @@ async function changeLists(
   const changeList = async (list: readonly { key: string }[]): Promise<void> => {
     for (const { key } of list) {
       try {
-        if (await changeRun(refs.at(key), change, status)) count++
+        if (await apply(refs.at(key))) count++
       } catch (error) {
         incomplete = `${refs.group.name}/${key} could not be changed: ${messageOf(error)}`
       }
@@ -150,9 +157,9 @@ async function findPage(
   return { items, next: more ? items.at(-1)!.key : undefined }
 }
 
-async function changeRun(run: RoutedRef, change: BulkChange, status: string): Promise<boolean> {
+async function changeRun(run: RoutedRef, change: BulkChange, status: string, options: RetryOptions): Promise<boolean> {
   const changeIf = async (...args: [string, RunChange]): Promise<boolean> =>
-    (await run.askUnknown(CHANGE_IF, args)) === true
+    (await run.askUnknown(CHANGE_IF, [...args, options])) === true
   const ending = change === 'delete' ? ENDED_BY[status] : undefined
   if (ending === undefined) return await changeIf(status, change)
   if (!(await changeIf(status, ending))) return false

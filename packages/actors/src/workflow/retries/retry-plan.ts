@@ -11,6 +11,7 @@ import {
   type Journal,
   type JournalEntry,
   keyOfCall,
+  momentOf,
 } from '../journal/journal.ts'
 import type { Failure } from '../run-state.ts'
 import { firstCallOf } from '../steps/step-keys.ts'
@@ -19,8 +20,8 @@ export interface RetryPlan {
   readonly calls: readonly EarlierCall[]
   /** The entries up to the first failure. Today's code must come to them, or it might repeat them by other names. */
   readonly mustFit: readonly JournalEntry[]
-  /** Set if the function may have taken back, in a `catch` or `finally`, work that the retry counts as done. */
-  readonly warning: string | undefined
+  /** Why the retry must be forced: a `catch` or `finally` may have taken back work that it counts as done. */
+  readonly objection: string | undefined
 }
 
 export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): RetryPlan {
@@ -34,6 +35,8 @@ export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): R
     const cause = history.cleanUp.get(entry)
     const isRepeated = history.repeated.has(entry)
     const isOrdered = !isRepeated || history.leadsToLoop(entry)
+    const fate = fateOf(entry, history, idempotencyKeyOf(failure.id, entry))
+    const moment = isRepeated ? entry.moment : momentOf(entry)
     calls.set(idOf(entry), {
       id: idOf(entry),
       kind: entry.kind,
@@ -42,12 +45,13 @@ export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): R
       after: history.restOfLoop.has(entry) ? idOf(history.triggerOf(entry)!) : previous?.after,
       cleansUpFor: previous === undefined ? cause && idOf(cause) : previous.cleansUpFor,
       child: entry.child,
-      ...fateOf(entry, history, idempotencyKeyOf(failure.id, entry)),
+      ...fate,
+      ...(moment && { inherited: { ...fate.inherited, moment } }),
     })
   }
   const firstFailure = history.entries.findIndex(entry => history.repeated.has(entry) || wasCutOff(entry))
   const mustFit = history.entries.slice(0, firstFailure < 0 ? undefined : firstFailure)
-  return { calls: markSharedChildren([...calls.values()]), mustFit, warning: compensationWarning(history) }
+  return { calls: markSharedChildren([...calls.values()]), mustFit, objection: findCompensation(history) }
 }
 
 /** Of several calls with the key of one child, only the first has given it its input. */
@@ -58,8 +62,8 @@ function markSharedChildren(calls: readonly EarlierCall[]): EarlierCall[] {
 }
 
 /** A journal cannot tell a compensation from a notification, so repeating the earlier steps could do them twice. */
-function compensationWarning(history: History): string | undefined {
-  // the retry before has reported what it took over
+function findCompensation(history: History): string | undefined {
+  // the retry before was forced, or took over nothing of the kind
   const reaction = history.reactions.values().find(entry => history.isInEffect(entry) && entry.redoes === undefined)
   if (reaction === undefined) return undefined
   const skipped = history.entries
@@ -67,7 +71,7 @@ function compensationWarning(history: History): string | undefined {
     .filter(entry => history.isInEffect(entry) && !history.reactions.has(entry))
   if (skipped.length === 0) return undefined
   const more = skipped.length === 1 ? '' : ` and ${skipped.length - 1} before it`
-  return `its retry skips ${describeCall(skipped.at(-1)!)}${more}, but ${describeCall(reaction)} ran after the failure; if that took work back, redo the work by hand and compensate with undo from now on; otherwise give '${reaction.name}' an empty undo`
+  return `a retry skips ${describeCall(skipped.at(-1)!)}${more}, but ${describeCall(reaction)} ran after the failure; if that took work back, redo the work by hand. Then retry with force. For later runs, compensate with undo, or give '${reaction.name}' an empty undo`
 }
 
 function fateOf(entry: JournalEntry, history: History, key: string): Partial<EarlierCall> {

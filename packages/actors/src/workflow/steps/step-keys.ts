@@ -1,7 +1,7 @@
 // Decides what accompanies a step's idempotency key to an actor, as the step may be repeated weeks later.
 //
 // Invariants:
-// - Receipts outlast the time in which a failed run can be retried. A later repeat is refused, and never runs twice.
+// - Receipts outlast the workflow's `keep` and `keepFailed`. A later repeat is refused, and never runs twice.
 // - A refusal is replayed, unless the attempt has failed by one, or the run is retried.
 import type { AskLimits } from '../../core/actors/ref.ts'
 import { RECEIPT_RETENTION_MS } from '../../store/contract.ts'
@@ -40,6 +40,6 @@ export function firstCallOf({ firstCall, round, startedAt }: JournalEntry): Firs
   return firstCall ?? (round === undefined ? { at: startedAt, keepMs: RECEIPT_RETENTION_MS } : undefined)
 }
 
-function callAt({ definition: { keep = DEFAULT_KEEP_MS } }: RunStore, at: number): FirstCall {
-  return { at, keepMs: RECEIPT_RETENTION_MS + Math.ceil(Math.min(keep, MAX_KEEP_MS)) }
+function callAt({ definition: { keep = DEFAULT_KEEP_MS, keepFailed = keep } }: RunStore, at: number): FirstCall {
+  return { at, keepMs: RECEIPT_RETENTION_MS + Math.ceil(Math.min(Math.max(keep, keepFailed), MAX_KEEP_MS)) }
 }

@@ -3,7 +3,6 @@
 //
 // A receive is suspect if the function had moved on before its signal came, and does nothing upon it. That also fits a
 // branch of `Promise.all`. So a run that ends is replayed without the signal, which shows whether it has needed it.
-import type { Log } from '../../api/behavior.ts'
 import type { Call } from '../execution.ts'
 import { describeCall, type Journal, type JournalEntry, keyOfCall, type RunOutcome } from '../journal/journal.ts'
 import { countUses, isAwaited } from './races.ts'
@@ -18,7 +17,7 @@ const ADVICE =
 
 export class UnheardSignals {
   readonly suspects: Call[] = []
-  readonly #log: Log
+  readonly #onLost: (why: string) => void
   /** The receives since which the function has made no call and got no outcome but signals. */
   readonly #current = new Set<Call>()
   /** The open receives from which the function has moved on. */
@@ -29,8 +28,8 @@ export class UnheardSignals {
   #isLatestSuspect = false
   #lastCallRound = 0
 
-  constructor(log: Log) {
-    this.#log = log
+  constructor(onLost: (why: string) => void) {
+    this.#onLost = onLost
   }
 
   onOutcome(call: Call, entry: JournalEntry): void {
@@ -50,7 +49,7 @@ export class UnheardSignals {
     if (call.kind !== 'receive') return
     // the calls that are made together with a receive may be its rivals, and prove nothing
     void Promise.resolve().then(() => this.#current.add(call))
-    this.#warnEarly(call.name)
+    this.#checkEarlier(call.name)
   }
 
   /** Notes that the function has made a call, or has ended, upon the latest outcome. */
@@ -67,12 +66,14 @@ export class UnheardSignals {
   }
 
   /** A new receive may wait for ever for the signal that a suspect has taken, so this cannot wait for the run's end. */
-  #warnEarly(name: string): void {
+  #checkEarlier(name: string): void {
     const suspect = this.#lastByName.get(name)
     this.#lastByName.delete(name)
     // a function that keeps a promise, and uses it twice, has not forgotten it
     if (suspect !== undefined && countUses(suspect.promise!.promise) === 1)
-      this.#log.warn(`${describeCall(suspect)} has taken a signal after the run had moved on. ${ADVICE}`)
+      this.#onLost(
+        `${describeCall(suspect)} has taken a signal after the run had moved on. ${ADVICE}. Send the signal again if it is needed, and resume the run`,
+      )
   }
 }
 

@@ -1,0 +1,20 @@
+// What `Date`, `Math.random` and `randomUUID` give in a turn of a replicated actor.
+//
+// Invariant: the numbers are apart from those of `ctx.random()`, which stored logs rely on.
+import type { ReplayedGlobals } from '../../core/platform.ts'
+import { SeededValues } from '../seeded-values.ts'
+import type { Recording } from './recording.ts'
+
+export class RecordedValues extends SeededValues {
+  readonly #recording: Recording
+
+  constructor(globals: ReplayedGlobals, recording: Recording, time: number, seed: number) {
+    super(globals, time, () => `${recording.cell.address.protocol.name} ${recording.key} ${time} ${seed}`)
+    this.#recording = recording
+  }
+
+  /** Replicas share no secret, so an id that they agree on could be guessed. */
+  override uuid(): never {
+    throw this.#recording.refused('randomUUID()', 'make the id in the caller, and pass it as an argument')
+  }
+}

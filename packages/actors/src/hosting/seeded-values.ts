@@ -1,0 +1,43 @@
+// The time, random numbers and ids of one turn of code that runs more than once.
+//
+// Invariants:
+// - They depend only on the time, the seed, and how many of their kind the turn has read. Stored runs rely on how.
+// - No value tells anything about the seed or another value.
+import type { ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
+
+/** The clock gains 1 ms for this many reads, so that a loop that waits for the next millisecond ends. */
+const READS_PER_MS = 10_000
+/** So many hexadecimal digits fill the 52 bits of a fraction. */
+const FRACTION_DIGITS = 13
+
+export class SeededValues implements ReplayedValues {
+  readonly #globals: ReplayedGlobals
+  readonly #time: number
+  readonly #seed: () => string
+  #reads = 0
+  #numbers = 0
+  #ids = 0
+
+  /** `seed` is called only if the turn draws a number or an id. */
+  constructor(globals: ReplayedGlobals, time: number, seed: () => string) {
+    this.#globals = globals
+    this.#time = time
+    this.#seed = seed
+  }
+
+  now(): number {
+    return Math.floor(this.#time + this.#reads++ / READS_PER_MS)
+  }
+
+  random(): number {
+    const digits = this.#globals.hash(`${this.#seed()} number ${this.#numbers++}`)
+    return Number.parseInt(digits.slice(0, FRACTION_DIGITS), 16) / 16 ** FRACTION_DIGITS
+  }
+
+  /** A UUID of version 4. */
+  uuid(): string {
+    const digits = this.#globals.hash(`${this.#seed()} id ${this.#ids++}`)
+    const variant = '89ab'[Number.parseInt(digits.at(-1)!, 16) % 4]!
+    return digits.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, `$1-$2-4$3-${variant}$4-$5`)
+  }
+}
