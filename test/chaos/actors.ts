@@ -100,11 +100,6 @@ export const saboteur = behavior(import.meta, {
     exit() {
       process.exit(1)
     },
-    throw() {
-      setImmediate(() => {
-        throw new Error('thrown outside of any turn')
-      })
-    },
     hang() {
       for (;;);
     },

@@ -96,7 +96,7 @@ class Moving extends Run {
   }
 
   async #kill(): Promise<void> {
-    const ways = ['exit', 'throw', 'hang'] as const
+    const ways = ['exit', 'hang'] as const
     const way = ways[this.below(ways.length)]!
     const on = this.#killable()
     this.#counts.kills[way] = (this.#counts.kills[way] ?? 0) + 1
@@ -109,7 +109,7 @@ class Moving extends Run {
     const lines = Array.from({ length: THREADS }, (_, n) => n + 1).filter(line => !SAFE_THREADS.includes(line))
     return lines[this.below(lines.length)]!
   }
-  async #sabotage(way: 'exit' | 'throw' | 'hang', line: number): Promise<void> {
+  async #sabotage(way: 'exit' | 'hang', line: number): Promise<void> {
     const saw = await this.#system.spawn(saboteur, undefined, { on: thread(line) })
     saw.tell[way]()
   }

@@ -21,7 +21,7 @@ async function run(cluster: SimulatedNodes, seed: number, kind: Kind): Promise<s
     const report = (text: string): void => void reports.push(`${name}: ${text}`)
     system.on('fault', ({ actor, method, error }) => report(`fault of ${actor}.${method}: ${String(error)}`))
     system.on('spawnFailed', ({ behavior, error }) => report(`spawn of ${behavior}: ${String(error)}`))
-    system.on('unhandledRejection', ({ actor, error }) => report(`rejection in ${actor}: ${String(error)}`))
+    system.on('unhandledRejection', ({ error }) => report(`rejection: ${String(error)}`))
     system.on('nameLost', ({ actor }) => report(`${actor} has lost its name`))
     system.on('deadLetter', ({ to, method, reason }) => report(`dead letter for ${to}.${method}: ${reason}`))
     system.on('log', ({ level, text }) => (level === 'warn' || level === 'error') && report(text))

@@ -131,16 +131,13 @@ onBoth((the, threads) => {
       },
     )
 
-    test('an unhandled rejection is an event and its actor’s fault', async () => {
-      const book = await write()
-      const ref = await the().system.spawn(liver, { label: 'a', diary: book }, far)
-      await read(book, 1)
-      for (let i = 0; i < 2; i++) await new Promise(setImmediate) // who ran before has no part in it
+    test('an unhandled rejection is an event and nobody’s fault', async () => {
+      const ref = await the().system.spawn(liver, { label: 'a', diary: await write() }, far)
+      await ref.ask.add(1)
       expect(await ref.ask.reject()).toBe('replied')
-      const event = await the().until('unhandledRejection', ({ actor }) => actor === ref.id)
+      const event = await the().until('unhandledRejection')
       expect(event).toMatchObject({ thread: threads, error: { message: 'restart: stray' } })
-      await the().until('restarted', ({ actor }) => actor === ref.id)
-      expect(await ref.ask.add(1)).toBe(1)
+      expect([await ref.ask.add(1), the().of('fault', ref)]).toEqual([2, []])
     })
 
     test('the turn limit of a new start counts from that start', async () => {

@@ -144,11 +144,8 @@ onBoth((the, threads) => {
     test('a rejection that a function leaves behind is an event', async () => {
       const { system, until } = Object.assign(the(), { until: the().until.bind(the()) })
       expect(await system.run(pool.stray, 'left')).toBe('done')
-      const { actor, error } = await until('unhandledRejection', ({ error }) => String(error).includes('left behind'))
-      expect([actor, String(error)]).toEqual([
-        undefined,
-        'Error: a promise that a function of run() left behind was rejected: left',
-      ])
+      const { error } = await until('unhandledRejection', ({ error }) => String(error).includes('left behind'))
+      expect(String(error)).toBe('Error: a promise that a function of run() left behind was rejected: left')
     })
 
     test('what cannot be run says why', async () => {

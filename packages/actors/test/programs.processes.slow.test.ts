@@ -119,9 +119,14 @@ describe('what goes wrong', () => {
     ['heard', 0],
   ] as const)('an unhandled rejection is an event and ends no thread (%s)', async (where, n) => {
     const { code, stdout } = await program('rejections', where, 1)
-    // whose it is can be known only while nobody else has run
-    expect(stdout.replace(/careless#\S+/, 'undefined')).toBe(`heard undefined ${n} from a timer\nfine\n`)
+    expect(stdout).toBe(`heard ${n} from a timer\nfine\n`)
     expect(code).toBe(0)
+  })
+
+  test('right after turns on the main thread, only the program’s own rejection ends the process', async () => {
+    const { code, stdout, stderr } = await program('rejections', 'after a turn', 1)
+    expect([stdout, code]).toEqual(['fine\n', 1])
+    expect(stderr).toMatch(/from a handler[^]*of the program itself/)
   })
 
   test.each([1, 2])(

@@ -10,7 +10,6 @@ const homeOf = (ref: AnyRef) => Number(/#(\d+)\./.exec(ref.id)![1])
 
 describe.each<[Deed, string | undefined]>([
   ['exit', undefined],
-  ['throwOutside', undefined],
   ['loop', 'loop'],
   ['loopLater', ''],
   ['wait', 'wait'],
@@ -31,7 +30,7 @@ describe.each<[Deed, string | undefined]>([
     }
     expect(await other.ask.fine()).toBe('fine')
     const { error } = await on.until('threadLost')
-    const why = blockedIn === undefined ? /^worker exited with code: 3$|^thrown outside$/ : /^it was blocked for \d+ ms/
+    const why = blockedIn === undefined ? /^worker exited with code: 3$/ : /^it was blocked for \d+ ms/
     expect((error as Error).message).toMatch(why)
     if (blockedIn) expect((error as Error).message).toContain(` in ${ref.id}.${blockedIn} and ended; `)
     expect(await asked).toBeInstanceOf(ThreadLost)

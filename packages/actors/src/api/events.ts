@@ -42,8 +42,8 @@ export interface Events {
   balanceFailed: { error: unknown }
   /** `system.spawn` was rejected. */
   spawnFailed: { behavior: string; error: unknown }
-  /** A promise was rejected and nobody handled it. `actor` is set if only one actor can have caused it. */
-  unhandledRejection: { actor: ActorId | undefined; key?: string; thread: number; error: unknown }
+  /** Nobody has handled a rejection, or caught an exception on a host thread. All actors go on. */
+  unhandledRejection: { thread: number; error: unknown }
   /**
    * An actor cannot be revived if its thread is lost, as the thread's vault (the shared memory for spawn records and
    * checkpoints) has no room for its `bytes`. Raise `createSystem({ vault })`.

@@ -5,13 +5,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import type { ChannelThread } from '../core/channels/thread.ts'
 import { awaitsOwnPromise } from '../core/thread/waiting.ts'
 import { callTracking, isLoadingModule, NO_SYSTEM_IN_CALL } from '../runtime/modules/host-mark.ts'
-import { nodeFlags } from '../runtime/modules/node-flags.ts'
-
-/** Before Node.js 24, a storage that is in use slows down every promise of its thread. */
-const hasCheapContext =
-  !('bun' in process.versions || 'deno' in process.versions) &&
-  Number.parseInt(process.versions.node) >= 24 &&
-  nodeFlags(/--no-async-context-frame/g).length === 0
+import { hasCheapContext } from '../runtime/threads/async-context.ts'
 
 /** Call it right before the platform is created, whose async context all turns inherit. */
 export function trackActorCode(coreOf: () => ChannelThread): void {

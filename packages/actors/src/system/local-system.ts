@@ -87,8 +87,10 @@ export class LocalSystem extends SystemScope implements Methods<System> {
     const groupsWithoutMajority = isClosing ? [] : this.#main.groupHealth.withoutMajority(performance.now())
     const store = this.#main.store?.health
     const { replicas } = this.#main.groupHealth
+    const blockedThreads = this.#main.hosts?.blocked ?? []
     return {
       ...health,
+      ...(blockedThreads.length > 0 && { blockedThreads }),
       ...(groupsWithoutMajority.length > 0 && { groupsWithoutMajority }),
       ...(replicas && { replicas }),
       ...(store && { store }),

@@ -48,7 +48,7 @@ export function startHosts(main: MainThread, { HostThreads, url, workers }: Host
       blocked: (thread, { ms, turn }, at) =>
         main.emit('threadBlocked', { thread, ms, ...describeTurn(main.core, turn), ...(at && { at }) }),
       stuck: thread => main.emit('threadStuck', { thread }),
-      unwatched: error => main.emit('unhandledRejection', { actor: undefined, thread: 0, error }),
+      unwatched: error => main.emit('unhandledRejection', { thread: 0, error }),
     },
     blockedError: report => blockedError(main.core, report),
   })

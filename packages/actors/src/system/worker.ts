@@ -1,8 +1,7 @@
 // A host thread: the task that Piscina runs in each worker for the lifetime of the system.
 //
 // Invariants:
-// - An unhandled rejection never ends the thread. It is an event, and also a fault if only one actor can have caused
-//   it.
+// - An unhandled rejection, or an exception that the user's code does not catch, is an event and ends nothing.
 // - The task ends when the main thread reports that the system is closed, or is lost.
 // - The task of a thread that has been replaced ends too. Its worker runs no other task.
 import { parentPort } from 'node:worker_threads'
@@ -13,7 +12,8 @@ import { ThreadExit } from '../runtime/offload/thread-exit.ts'
 import { PortConnection } from '../runtime/store/port-connection.ts'
 import { NodePlatform } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
-import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
+import { onUncaughtException } from '../runtime/threads/uncaught-exceptions.ts'
+import { exceptionReporter, reportUnhandledRejection } from '../core/supervision/stray-errors.ts'
 import { ProbePort, RECORDED_EVENT } from './health/probe-port.ts'
 import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './cluster/load-node-code.ts'
@@ -61,6 +61,7 @@ export async function host({
   platform.start(core, wakePort && new WakePorts().add(0, wakePort))
   void core.upgrades.begin(upgrades, core.nodes.whenKnown())
   core.takeover.begin(replaces, quarantined)
+  onUncaughtException(exceptionReporter(core))
   void ended.then(async () => {
     saveCompileCache()
     await core.flushSpans()

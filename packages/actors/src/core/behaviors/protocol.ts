@@ -136,6 +136,8 @@ export class LoadedBehavior {
   readonly paced: MailboxSize
   readonly overflow: NonNullable<MailboxRules['overflow']>
   readonly supervision: Supervision
+  /** True for one of Troupe's own behaviors. */
+  readonly isInternal: boolean
   /** True if any handler is interleaving, so each arriving message must be checked to choose its queue. */
   readonly interleaves: boolean
   readonly hasInterleavingRead: boolean
@@ -161,8 +163,9 @@ export class LoadedBehavior {
       bytes: behavior.mailbox?.bytes ?? paced.bytes,
     }
     this.overflow = behavior.mailbox?.overflow ?? 'refuse'
+    this.isInternal = traitsOf(protocol)?.internal === true
     // A fault of one of Troupe's own actors is a bug, after which its state cannot be trusted.
-    this.supervision = behavior.supervision ?? (traitsOf(protocol)?.internal === true ? { onFault: 'restart' } : {})
+    this.supervision = behavior.supervision ?? (this.isInternal ? { onFault: 'restart' } : {})
     this.isRouter = traitsOf(protocol)?.router === true
     this.grantsLeases = grantsLeases(protocol)
     this.shortcut = (behavior as { [shortcut]?: Shortcut })[shortcut]

@@ -279,7 +279,8 @@ export class Checkpoints {
    */
   #onVaultFull(cell: Cell): void {
     this.gone(cell)
-    const { platform, limits } = this.#core
+    const { platform, limits, directory } = this.#core
+    if (directory.at(cell.address) === cell) directory.markAtRisk(cell)
     this.#core.emit('vaultFull', { ...identify(cell.address), thread: platform.thread, bytes: limits.vault })
   }
 }

@@ -11,8 +11,6 @@
 import { inMessage } from '../actors/display-names.ts'
 import { noteCutHolder } from '../channels/moves/holders.ts'
 import { failDroppedSenders } from '../channels/moves/kept-senders.ts'
-import { isReaderLeft } from '../channels/stream.ts'
-import { takeHarmless } from '../actors/harmless-rejections.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
@@ -21,7 +19,6 @@ import { dispatcher } from '../behaviors/dispatcher.ts'
 import {
   ActorStopped,
   InvalidCall,
-  isCut,
   NameTaken,
   type Ran,
   SpawnFailed,
@@ -33,6 +30,7 @@ import { decideIdleStop } from './idle.ts'
 import { drainTree, needsDrain } from './orderly-stop.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
+import { noteState } from './state-at-risk.ts'
 import { watchForDoubledGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/work/pipes.ts'
 import { isDefaultPolicy, type SupervisionDecision, supervise } from './strategy.ts'
@@ -131,6 +129,7 @@ function needsCopy(init: unknown, cell: Cell): boolean {
 /** Takes the first checkpoint after the `started` hook, and then lets the actor run. */
 function hasStarted(cell: Cell, why: Started): void {
   if (cell.status !== 'starting') return
+  noteState(cell)
   const error = threadOf(cell).checkpoints.started(cell)
   if (error === undefined) running(cell)
   else startFailed(cell, why, error)
@@ -157,6 +156,7 @@ function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
   cell.extra?.supervisor?.onArrived()
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
+  noteState(cell)
   watchForDoubledGoroutines(cell)
   // After a move, a hook expects its timers and children to be there. After a revival it begins them.
   const endStandingWork = why === 'revived' ? markStandingWork(cell) : undefined
@@ -300,19 +300,6 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
     }
     core.timers.set(new Alarm(startAgain), core.platform.now() + delay)
   })
-}
-
-/**
- * Reports an unhandled promise rejection as an event. It also counts as a fault of an actor, if only that actor has run
- * in this iteration of the event loop.
- */
-export function reportUnhandledRejection(core: SupervisionThread, reason: unknown): void {
-  if (isReaderLeft(reason) || takeHarmless(core.platform, reason)) return
-  // The actor whose work was cut has left, so the suspect is another one.
-  const cell = isCut(reason) ? undefined : core.scheduler.suspect
-  const identity = cell === undefined ? { actor: undefined } : identify(cell.address)
-  core.emit('unhandledRejection', { ...identity, thread: core.platform.thread, error: core.failures.portable(reason) })
-  if (cell !== undefined && cell.status === 'running') fault(cell, reason, 'unhandled rejection', undefined)
 }
 
 // ── stop ─────────────────────────────────────────────────────────────────────────────────────────────────────

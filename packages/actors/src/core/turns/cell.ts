@@ -53,6 +53,8 @@ export class Cell implements LiveActor {
   turns = 0
   /** True if rebalancing must not move the actor. The code that spawned or last moved it sets this. */
   pinned: boolean | undefined = undefined
+  /** True if the actor is counted among those that would lose state with their thread (directory.ts). */
+  isAtRisk = false
   init: unknown
   parent: Address | undefined
   /**

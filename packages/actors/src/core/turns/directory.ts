@@ -36,11 +36,14 @@ export class Directory {
   readonly #remote = new Map<number, SpawnRecord>()
   #observers: Observer[] | undefined = undefined
   size = 0
+  /** One word, which the watchdog reads: the number of actors that would lose state with this thread. */
+  readonly atRisk: Int32Array
   /** On the main thread: the greatest share of its serials that any thread has used. */
   serialsUsed = 0
 
   constructor(core: TurnThread) {
     this.#core = core
+    this.atRisk = new Int32Array(1)
     this.#of(core.platform.threads - 1)
   }
 
@@ -95,11 +98,18 @@ export class Directory {
   remove(cell: Cell): void {
     const { address } = cell
     address.cell = undefined
+    if (cell.isAtRisk) this.atRisk[0]!--
+    cell.isAtRisk = false
     const spawnedHere = address.home === this.#core.platform.thread
     if (spawnedHere && !this.#of(address.birth).here.delete(address.serial)) return
     this.size--
     this.#core.platform.hosts(-1)
     if (this.#observers !== undefined) for (const observer of this.#observers) observer(cell, false)
+  }
+
+  markAtRisk(cell: Cell): void {
+    if (!cell.isAtRisk) this.atRisk[0]!++
+    cell.isAtRisk = true
   }
 
   /** Reports each actor that is added or removed. Returns a function that ends this. */

@@ -212,11 +212,7 @@ async function leave(core: UpgradeThread): Promise<void> {
       if (!hasUsersWork(core) && [...core.directory].every(isGroupProxy) && (await release(core))) break
     } catch (error) {
       if (core.phase.isStoppingAll) return
-      core.emit('unhandledRejection', {
-        actor: undefined,
-        thread: platform.thread,
-        error: core.failures.portable(error),
-      })
+      core.emit('unhandledRejection', { thread: platform.thread, error: core.failures.portable(error) })
       await core.sleep(RETRY_DELAY_MS)
     }
     await core.sleep(EXIT_POLL_INTERVAL_MS)

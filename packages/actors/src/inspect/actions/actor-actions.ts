@@ -36,9 +36,7 @@ function notFound(target: Target, { unanswered }: Located): InspectError {
   const name = nameOfTarget(target)
   if (unanswered.length === 0) return new InspectError('not-found', `no actor '${name}' runs`)
   const silences = unanswered.map(describeUnanswered).join('; ')
-  const willEnd = unanswered.some(({ why, thread }) => why === 'blocked' && thread !== 0)
-  const advice = willEnd ? '. A thread that stays blocked is ended after endBlockedAfter, 10 s by default' : ''
-  return new InspectError('unanswered', `no actor '${name}' was found, but ${silences}${advice}`)
+  return new InspectError('unanswered', `no actor '${name}' was found, but ${silences}`)
 }
 
 export async function move(cluster: Cluster, { target, node, thread }: ActionInput<'move'>): Promise<Done> {

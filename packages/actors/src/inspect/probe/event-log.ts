@@ -45,7 +45,7 @@ const DRAFTS: { readonly [E in keyof Events]?: (event: Events[E]) => Draft } = {
   fault: ({ method, error, decision }) => {
     return { level: 'error', text: `${messageOf(error)} (the actor ${DECISIONS[decision]})`, handler: method, error }
   },
-  unhandledRejection: ({ error }) => failed('unhandled rejection: ', error),
+  unhandledRejection: ({ error }) => failed('unhandled rejection or exception: ', error),
   deadLetter: ({ method, reason, detail, count }) => {
     const why = detail ?? DEAD_LETTER_REASONS[reason] ?? reason
     return { ...warn(`${count === 1 ? 'a dead letter' : `${count} dead letters`}: ${why}`), handler: method }

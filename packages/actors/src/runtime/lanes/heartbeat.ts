@@ -14,6 +14,7 @@ const ACTORS = 0
 const HEAP_USED = 1
 const HEAP_LIMIT = 2
 const HOOKS = 3
+const AT_RISK = 4
 const BEAT = 32
 const TURN = BEAT + 1
 const LOAD = TURN + TURN_WORDS
@@ -21,7 +22,8 @@ const WORKER = LOAD + 1
 const NATIVE = WORKER + 1
 const REPORTS = 64
 const MS = REPORTS + 1
-const CULPRIT = MS + 1
+const BLOCKED = MS + 1
+const CULPRIT = BLOCKED + 1
 
 /** `loading`: a `require` or the like is on the call stack. `importing`: an `import()` has not settled yet. */
 export type LoadState = (typeof LOAD_STATES)[number]
@@ -56,6 +58,11 @@ export class ThreadHeartbeat {
   /** The shared words in which the thread records which actor's handler it is running, for the watchdog to read. */
   get turnWords(): Int32Array {
     return this.#words.subarray(this.#at + TURN, this.#at + TURN + TURN_WORDS)
+  }
+
+  /** The shared word in which the thread counts the actors that would lose state with it. */
+  get atRiskWord(): Int32Array {
+    return this.#words.subarray(this.#at + AT_RISK, this.#at + AT_RISK + 1)
   }
 
   setLoadState(state: LoadState): void {
@@ -112,6 +119,13 @@ export class ThreadHeartbeat {
     return Atomics.load(this.#words, this.#at + NATIVE)
   }
 
+  /** True from the watchdog's report until it sees the next heartbeat. */
+  get isBlocked(): boolean {
+    return Atomics.load(this.#words, this.#at + BLOCKED) === 1
+  }
+  set isBlocked(isBlocked: boolean) {
+    Atomics.store(this.#words, this.#at + BLOCKED, Number(isBlocked))
+  }
   /** The number of reports that the watchdog has made about this thread. */
   get reports(): number {
     return Atomics.load(this.#words, this.#at + REPORTS)

@@ -4,5 +4,12 @@
 // in use adds to the cost of every promise.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { AsyncContext } from '../../core/platform.ts'
+import { nodeFlags } from '../modules/node-flags.ts'
 
 export const asyncContext: AsyncContext = new AsyncLocalStorage<unknown>()
+
+/** Before Node.js 24, a storage that is in use slows down every promise of its thread. */
+export const hasCheapContext: boolean =
+  !('bun' in process.versions || 'deno' in process.versions) &&
+  Number.parseInt(process.versions.node) >= 24 &&
+  nodeFlags(/--no-async-context-frame/g).length === 0

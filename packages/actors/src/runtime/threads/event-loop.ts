@@ -16,6 +16,7 @@ import type { Receive } from '../lanes/lane.ts'
 import type { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { ASLEEP, RUNNING, SPINNING } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
+import { fatal } from './uncaught-exceptions.ts'
 
 /** The time for which a thread may run actors before it yields to Node's event loop for timers and I/O. */
 const SLICE_BUDGET_MS = 2
@@ -332,6 +333,8 @@ export class EventLoop {
       lanes?.flush() // Flush first, so that receivers wake while this thread works.
       do this.#hasMoreWork = this.#pollAndRun(lanes)
       while (this.#hasMoreWork && !this.#closed && (this.#now = this.#deps.clock.now()) < this.#until)
+    } catch (error) {
+      throw fatal(error)
     } finally {
       this.#arm()
       this.#slicing = false

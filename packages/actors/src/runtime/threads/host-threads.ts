@@ -132,6 +132,12 @@ export class HostThreads implements LogicalThreads {
     return [...this.#living.keys()]
   }
 
+  /** The ids of the threads that the watchdog has reported, and that have not gone on since. */
+  get blocked(): number[] {
+    const { threadTable } = this.#deps.memory
+    return this.living.filter(thread => new ThreadHeartbeat(threadTable, threadTable.slotOf(thread)).isBlocked)
+  }
+
   /** The number of workers that host actors, and the watchdog. */
   get workerCount(): number {
     return this.#living.size + (this.#watchdog === undefined ? 0 : 1)

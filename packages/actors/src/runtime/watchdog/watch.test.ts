@@ -168,6 +168,15 @@ test('a successor in the same slot begins anew', () => {
   expect(on.reports).toEqual([0, 0, 1])
 })
 
+test('a thread whose actors would lose state is spared, and counts as blocked until it goes on', () => {
+  const on = new Stage({ sparesState: true })
+  on.pulses[1]!.atRiskWord[0] = 1
+  on.pass(60_000, [0])
+  expect([on.board.state(1), on.board.state(2), on.pulses[1]!.isBlocked]).toEqual(['running', 'lost', true])
+  on.pass(250, [0, 1])
+  expect(on.pulses[1]!.isBlocked).toBe(false)
+})
+
 test('either limit may be never, and short ones mean more looks', () => {
   const never = new Stage({ blockedAfter: Infinity })
   never.pass(9_500, [0, 1])

@@ -21,6 +21,8 @@ export interface WatchLimits {
    */
   readonly blockedAfter: number
   readonly endBlockedAfter: number
+  /** True if a thread is not declared lost while any of its actors would lose state. */
+  readonly sparesState?: boolean
   /** True if stall time also counts while the inspector is open. */
   readonly endWhileInspected: boolean
 }
@@ -122,6 +124,7 @@ export class HeartbeatWatch {
       watched.heartbeat.publishReport(watched.totalMs)
       this.#threadTable.notifyFirst()
     }
+    if (watched.reported) watched.heartbeat.isBlocked = false
     watched.incarnation = incarnation
     watched.beats = beats
     watched.stalledMs = watched.totalMs = watched.asleepMs = watched.loadingMs = 0
@@ -130,15 +133,16 @@ export class HeartbeatWatch {
   }
 
   #applyLimits(watched: WatchedThread, slot: number): void {
-    const { blockedAfter, endBlockedAfter } = this.#limits
+    const { blockedAfter, endBlockedAfter, sparesState } = this.#limits
     const { incarnation, heartbeat, stalledMs, totalMs } = watched
     if (stalledMs >= blockedAfter && !watched.reported) {
-      watched.reported = true
+      watched.reported = heartbeat.isBlocked = true
       heartbeat.saveTurn()
       if (incarnation !== 0) heartbeat.publishReport(totalMs)
       if (incarnation !== 0) this.#threadTable.notifyFirst()
     }
     if (incarnation === 0 || stalledMs < endBlockedAfter || this.#threadTable.stateIn(slot) === 'lost') return
+    if (sparesState === true && Atomics.load(heartbeat.atRiskWord, 0) > 0) return
     heartbeat.saveTurn()
     heartbeat.publishReport(totalMs)
     this.#threadTable.declareLost(incarnation)

@@ -129,9 +129,7 @@ export class Shutdown {
   }
   /** Closes an expelled node. The program has made no call that could reject, so an error becomes an event. */
   closeExpelled(): Promise<void> {
-    return this.close().catch((error: unknown) =>
-      this.#core.emit('unhandledRejection', { actor: undefined, thread: 0, error }),
-    )
+    return this.close().catch((error: unknown) => this.#core.emit('unhandledRejection', { thread: 0, error }))
   }
 
   async #leave(deadline: Deadline, messages: Ending['messages']): Promise<Drained> {

@@ -41,6 +41,8 @@ export interface Health {
   readonly majority: boolean
   /** Whether the program has called `drain`, `leave` or `close`, or `leaveOnSignal` has had its signal. */
   readonly leaving: boolean
+  /** The worker threads that have been blocked for `blockedAfter`, and still are. Absent if there are none. Alert on it. */
+  readonly blockedThreads?: readonly number[]
   /**
    * The replicated groups whose replica on this node has been without a majority for some seconds, 100 at most. Absent
    * if there are none. Alert on it, but do not fail a liveness probe: restarting this node brings no missing replica

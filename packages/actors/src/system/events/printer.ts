@@ -36,10 +36,8 @@ export class Printer {
       // A supervised goroutine restarts alone, and its actor keeps its state.
       if (decision === 'restart' && method !== 'body') printLine(STATE_RESET)
     },
-    unhandledRejection({ actor, key, thread, error }) {
-      const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
-      printAbout(key, `unhandled rejection ${where}:`, error)
-    },
+    unhandledRejection: ({ thread, error }) =>
+      printLine(`unhandled rejection or exception on thread ${thread}:`, error),
     balanceFailed: ({ error }) => printLine('balance: the policy failed:', error),
     vaultFull: vault => this.#vaultFull(vault),
     threadLost: ({ thread, error }) => printLine(`thread ${thread} has ended:`, error),

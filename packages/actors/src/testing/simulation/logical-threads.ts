@@ -21,6 +21,8 @@ export class SimLogicalThreads implements LogicalThreads {
   readonly hasFreeSlot = true
   readonly #world: World
   readonly #rules: ThreadRules
+  /** The threads that were reported as blocked. */
+  readonly #reported = new Set<SimThread>()
   /** The replacement of each lost or retiring thread, including replacements that are still starting. */
   readonly #successors = new Map<number, number>()
   /** The hot code upgrades that each thread has loaded, by thread number. */
@@ -44,15 +46,16 @@ export class SimLogicalThreads implements LogicalThreads {
 
   /**
    * Returns the thread for a new actor: the one with the fewest actors. It prefers running threads, then starting ones,
-   * then lost ones that will be replaced.
+   * then lost ones that will be replaced, then blocked ones.
    */
   place(preferred?: number, loadOf = (thread: number): number => this.#world.threads[thread]!.actors): number {
     const { threads, random, count } = this.#world
     const current = Array.from({ length: count - 1 }, (_, logicalThread) => threads[this.current(logicalThread + 1)]!)
-    const running = current.filter(({ state }) => state === 'running')
+    const running = current.filter(thread => thread.state === 'running' && !this.#reported.has(thread))
+    const blocked = current.filter(({ state }) => state === 'running')
     const starting = current.filter(({ state }) => state === 'starting')
     const awaited = current.filter(({ thread }) => this.awaited(thread))
-    const candidates = [running, starting, awaited].find(({ length }) => length > 0)
+    const candidates = [running, starting, awaited, blocked].find(({ length }) => length > 0)
     if (candidates === undefined) return 0
     const fewest = Math.min(...candidates.map(({ thread }) => loadOf(thread)))
     if (candidates.some(({ thread, actors }) => thread === preferred && actors < fewest + PREFERENCE_IN_ACTORS))
@@ -74,13 +77,20 @@ export class SimLogicalThreads implements LogicalThreads {
   hang(thread: SimThread): void {
     if (thread.state !== 'running' || thread.hangs) return
     thread.hangs = true
-    const { blockedAfter, endBlockedAfter } = this.#rules
-    const { thread: number } = thread
-    const event = { thread: number, ms: blockedAfter, actor: undefined, method: undefined }
-    void this.#afterDelay(blockedAfter, () => thread.gone || this.#world.emit('threadBlocked', event))
+    const { blockedAfter, endBlockedAfter, sparesState } = this.#rules
+    const event = { thread: thread.thread, ms: blockedAfter, actor: undefined, method: undefined }
+    void this.#afterDelay(blockedAfter, () => {
+      if (thread.gone) return
+      this.#reported.add(thread)
+      this.#world.emit('threadBlocked', event)
+    })
+    if (sparesState === true && thread.core.directory.atRisk[0]! > 0) return
     void this.#afterDelay(endBlockedAfter, () =>
       this.lose(thread, new Error(`it did nothing else for ${endBlockedAfter} ms`)),
     )
+  }
+  get blocked(): number[] {
+    return [...this.#reported].filter(({ gone }) => !gone).map(({ thread }) => thread)
   }
 
   /** Stops replacing threads. Replacements that have already started continue. */

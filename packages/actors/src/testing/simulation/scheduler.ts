@@ -7,7 +7,7 @@
 // - Nothing reads the real clock or waits for real time. A turn that does is detected when time would advance while its
 //   actor waits for nothing simulated (`#failUnsimulatedWaits`).
 import { setImmediate } from 'node:timers'
-import { reportUnhandledRejection } from '../../core/supervision/lifecycle.ts'
+import { reportUnhandledRejection } from '../../core/supervision/stray-errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { type ErrorAbout, TroupeError } from '../../core/errors.ts'
 import { expire } from '../../core/supervision/expired-turns.ts'
@@ -19,7 +19,7 @@ import { describeWaiting, describeWaits, listWaiting } from '../../core/thread/w
 import type { Disturbances, Disturber } from './disturber.ts'
 import { Random } from './random.ts'
 import { isUsersActor, Story } from './story.ts'
-import { SimThread } from './thread.ts'
+import type { SimThread } from './thread.ts'
 import { Trace } from './trace.ts'
 import { UnseenFaults } from './unseen-faults.ts'
 import { currentScope, WaitScope, trackWait, within } from './waiting.ts'
@@ -91,7 +91,6 @@ export class SimScheduler {
   readonly #others: Stepper[] = []
   #main!: WaitScope
   readonly #sleeps: Sleep[] = []
-  #last!: SimThread
   #failed: { reason: unknown } | undefined
   /** A real promise that must settle before the simulation continues. No virtual time passes meanwhile. */
   #outside: Promise<unknown> | undefined
@@ -105,8 +104,7 @@ export class SimScheduler {
   add(world: World): void {
     this.#worlds.push(world)
     if (this.#worlds.length > 1) return
-    this.#last = world.threads[0]!
-    this.#main = new WaitScope(this.#last)
+    this.#main = new WaitScope(world.threads[0]!)
   }
   /** The running threads of all processes. */
   get threads(): SimThread[] {
@@ -174,7 +172,6 @@ export class SimScheduler {
   async #until(settled: () => boolean): Promise<void> {
     for (;;) {
       await this.#runUntilBlocked()
-      this.#last.core.scheduler.clearSuspect()
       if (settled()) return
       if (this.#failed !== undefined) throw this.#failed.reason
       this.#step()
@@ -211,10 +208,7 @@ export class SimScheduler {
     for (const sleep of this.#sleeps) if (sleep.at <= this.now) due.push(sleep)
     const chosen = due[this.random.below(due.length)]!
     if ('done' in chosen) this.#wakeUp(chosen)
-    else {
-      if (chosen instanceof SimThread) this.#last = chosen
-      chosen.step()
-    }
+    else chosen.step()
     this.#options.onStep?.()
   }
   #wakeUp(sleep: Sleep): void {
@@ -280,7 +274,7 @@ export class SimScheduler {
   }
 
   /**
-   * Attributes an unhandled rejection to its actor as the core would, or fails the simulation if the callback caused
+   * Reports an unhandled rejection of an actor as its thread would, or fails the simulation if the callback caused
    * it.
    */
   #blame(reason: unknown): void {

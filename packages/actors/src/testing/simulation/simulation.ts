@@ -103,7 +103,7 @@ export interface Simulation extends System {
    * Another thread replaces it later, unless `replaceThreads` is false.
    */
   loseThread(n: number): void
-  /** Blocks thread `n`, as in an endless loop. It is lost after `endBlockedAfter`. */
+  /** Blocks thread `n`, as in an endless loop. It is lost as `endBlockedAfter` says. */
   hangThread(n: number): void
   /**
    * Shifts the wall clock, `ctx.now()`, by `ms`, as if the system time had been set. Timers and `ctx.elapsed()` are
@@ -277,7 +277,13 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     const store = this.#world.store.health
     const isClosing = this.#shutdown.isClosing || this.#exitSequence !== undefined
     const { replicas } = this.#world
-    return { ...standaloneHealth(this.#core, isClosing), ...(replicas && { replicas }), ...(store && { store }) }
+    const blockedThreads = this.#world.logicalThreads.blocked
+    return {
+      ...standaloneHealth(this.#core, isClosing),
+      ...(blockedThreads.length > 0 && { blockedThreads }),
+      ...(replicas && { replicas }),
+      ...(store && { store }),
+    }
   }
   async drain(options?: CloseOptions): Promise<Drained> {
     if (this.#world.node === undefined)

@@ -105,22 +105,6 @@ test('an error in a turn loses nobody else’s', () => {
   expect(other.left).toBe(0)
 })
 
-test('only one that has run alone is suspected', () => {
-  const world = new World()
-  const [one, two] = [world.actor('one', 1), world.actor('two', 1)]
-  expect(world.scheduler.suspect).toBe(undefined)
-  world.scheduler.enqueue(one.cell)
-  world.scheduler.run(Infinity)
-  expect(world.scheduler.suspect).toBe(one.cell)
-  world.scheduler.enqueue(two.cell)
-  world.scheduler.run(Infinity)
-  expect(world.scheduler.suspect).toBe(undefined)
-  world.scheduler.clearSuspect()
-  world.scheduler.enqueue(two.cell)
-  world.scheduler.run(Infinity)
-  expect(world.scheduler.suspect).toBe(two.cell)
-})
-
 test('whatever is queued, each message gets its turn and nobody waits for more than a batch of each other', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(300), { minLength: 1, maxLength: 200 }), loads => {

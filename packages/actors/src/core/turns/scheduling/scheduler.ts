@@ -70,8 +70,8 @@ export class Scheduler {
   #readsEveryTurn = false
   #starts = 0
   #running = false
-  #sole: Cell | undefined = undefined
-  #several = false
+  /** True if an actor has run in this iteration of the event loop. The platform resets it. */
+  hasRun = false
   /** The time of the last clock read. While turns run, it is at most TURNS_PER_CLOCK_READ turns old. */
   now = 0
   /** Since when actors have been waiting for a turn without a break. Infinity while none does. */
@@ -175,7 +175,7 @@ export class Scheduler {
   #serve(cell: Cell): void {
     this.#ready--
     cell.queued = false
-    this.#note(cell)
+    this.hasRun = true
     publishActor(this.#words, cell.address)
     this.#published = NO_TURN
     if (this.balancer === undefined) cell.run()
@@ -186,7 +186,6 @@ export class Scheduler {
     for (const cell of this.#leaseServers) {
       if (!cell.queued) this.#leaseServers.delete(cell)
       else if (this.busySince < this.now && cell.status === 'running') {
-        this.#note(cell)
         publishActor(this.#words, cell.address)
         this.#published = NO_TURN
         cell.run()
@@ -207,21 +206,8 @@ export class Scheduler {
     }
   }
 
-  /**
-   * The actor to blame for an unhandled rejection: the only one that has run since `clearSuspect`, if there is just
-   * one.
-   */
-  get suspect(): Cell | undefined {
-    return this.#several ? undefined : this.#sole
-  }
-  /** Forgets which actors have run, so that none of them is blamed for a later unhandled rejection. */
   clearSuspect(): void {
-    this.#sole = undefined
-    this.#several = false
-  }
-  #note(cell: Cell): void {
-    if (this.#sole === undefined) this.#sole = cell
-    else if (this.#sole !== cell) this.#several = true
+    this.hasRun = false
   }
 
   /** Writes the starting turn's method to shared memory, so that another thread can report where this one is stuck. */

@@ -1,0 +1,31 @@
+// Reports the errors that no turn has caught: unhandled rejections, and uncaught exceptions on a host thread.
+//
+// Invariant: such an error is an event, and nobody's fault. Nothing says which actor has caused it.
+import { takeHarmless } from '../actors/harmless-rejections.ts'
+import { isReaderLeft } from '../channels/stream.ts'
+import type { SupervisionThread } from './thread.ts'
+
+/** A callback that throws in a loop would otherwise fill the main thread's queue. */
+const MAX_EXCEPTIONS_PER_SECOND = 100
+
+export function reportUnhandledRejection(core: SupervisionThread, reason: unknown): void {
+  if (!isReaderLeft(reason) && !takeHarmless(core.platform, reason)) report(core, reason)
+}
+
+/** Returns the listener for a thread's uncaught exceptions. */
+export function exceptionReporter(core: SupervisionThread): (error: unknown) => void {
+  let count = 0
+  const endSecond = (): void => {
+    const omitted = count - MAX_EXCEPTIONS_PER_SECOND
+    count = 0
+    if (omitted > 0) report(core, new Error(`${omitted} more exceptions were not caught within a second`))
+  }
+  return error => {
+    if (count++ === 0) core.later(1_000, endSecond)
+    if (count <= MAX_EXCEPTIONS_PER_SECOND) report(core, error)
+  }
+}
+
+function report(core: SupervisionThread, error: unknown): void {
+  core.emit('unhandledRejection', { thread: core.platform.thread, error: core.failures.portable(error) })
+}
