@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { behavior, createSystem, wrapper } from '@troupe/actors'
+import { behavior, createSystem, type System, wrapper } from '@troupe/actors'
 import { inspect } from '@troupe/actors/dashboard'
 import { persistent } from '@troupe/actors/persistent'
-import { sharded } from '@troupe/ring'
+import { sharded, singleton } from '@troupe/ring'
 import { expect, onTestFinished, test } from 'vitest'
 
 const account = behavior(import.meta, {
@@ -19,19 +19,25 @@ const wrapped = logged(account)
 test.for([
   ['added', account, wrapped],
   ['removed', wrapped, account],
-] as const)('the log and the inspector give the stored name when a wrapper is %s', async ([, before, after]) => {
+] as const)('the spawn is refused with the stored name when a wrapper is %s', async ([, before, after]) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'troupe-renamed-'))
   onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }))
-  async function reportsOf(amount: number, ...behaviors: (typeof account)[]): Promise<unknown[]> {
-    const reports: string[] = []
+  async function withSystem<T>(work: (system: System) => Promise<T>): Promise<T> {
     await using system = await createSystem({ threads: 0, dataDir })
-    system.on('log', ({ text }) => reports.push(text))
-    for (const one of behaviors) await (await system.spawn(sharded(persistent(one)))).at('ann').ask.add(amount)
-    const { problems } = await (await inspect(system)).view('problems')
-    return [...reports, ...problems.filter(({ kind }) => kind === 'unspawned-group').map(({ advice }) => advice)]
+    return await work(system)
   }
-  const advice = expect.stringContaining(`{ name: '${before.name}' }`)
-  expect(await reportsOf(100, before)).toEqual([])
-  expect(await reportsOf(0, after)).toEqual([advice, advice])
-  expect(await reportsOf(0, before, after)).toEqual([])
+  const add = async (system: System, one: typeof account, amount: number, options = {}): Promise<number> =>
+    await (await system.spawn(sharded(persistent(one), options))).at('ann').ask.add(amount)
+  const advice = `{ name: '${before.name}' }`
+  await withSystem(system => add(system, before, 100))
+  await withSystem(async system => {
+    await expect(add(system, after, 0)).rejects.toThrow(advice)
+    await expect(system.spawn(singleton(persistent(after)))).rejects.toThrow(advice)
+    // A name that the program gives is meant.
+    expect(await add(system, after, 0, { name: after.name })).toBe(0)
+    const { problems } = await (await inspect(system)).view('problems')
+    expect(problems).toMatchObject([{ kind: 'unspawned-group', advice: expect.stringContaining(advice) }])
+  })
+  const both = async (system: System): Promise<number[]> => [await add(system, before, 0), await add(system, after, 0)]
+  expect(await withSystem(both)).toEqual([100, 0])
 })

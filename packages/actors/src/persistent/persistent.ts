@@ -35,7 +35,7 @@ import { groupIndex } from './indexes/group-index.ts'
 import { indexerOf } from './indexes/indexer.ts'
 import { runKeyedCall } from './idempotency/keyed-call.ts'
 import { activationOf, keyDataOf } from './key-data.ts'
-import { warnIfRenamed } from './renamed-groups.ts'
+import { refuseIfRenamed } from './renamed-groups.ts'
 import { followTurns } from './diverted-tells.ts'
 import { storeOf } from './store-of.ts'
 import { PersistentThread } from './thread.ts'
@@ -145,14 +145,15 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
     [persistence]: {
       name,
       usersBehavior: () => (hooksByState.has(inner.state) ? undefined : inner),
-      async openStore(by: Sends, group: string) {
+      async openStore(by: Sends, group: string, hasDefaultName: boolean) {
         checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
         await storeOf(by).ready()
         const { core, cell } = receiver(by)
         if (cell !== undefined) return
         const thread = PersistentThread.of(core)
         await thread.sharing.admitted
-        if (!hooksByState.has(inner.state)) await warnIfRenamed(thread, group)
+        if (hasDefaultName && !hooksByState.has(inner.state)) await refuseIfRenamed(thread, group)
+        thread.spawned.add(group)
       },
       register(by: Sends, group: KeyedRefs) {
         const { core, cell } = receiver(by)

@@ -54,6 +54,8 @@ export class PersistentThread {
   readonly fields = new Map<string, { readonly state: unknown; readonly fields: Fields; computed?: ComputedNames }>()
   /** For each group: when its states are next compared with the stored ones. */
   readonly lateChanges = new Map<string, LateChangeSampling>()
+  /** The names of the groups that the program has spawned on this thread. */
+  readonly spawned = new Set<string>()
   /** The indexes of the groups that the program has spawned on this thread. */
   readonly indexes = new Map<string, GroupIndex>()
   /** For each group: the indexer of each version of its behavior. */

@@ -100,7 +100,7 @@ export function sharded<I extends unknown[], S, H, F = unknown>(
     // a behavior wrapped in `available(…)` does its own placement and routing
     const handle = await (isAvailableBehavior
       ? openAvailableGroup(system, b, { init, shards, idle, group: options[0]?.name })
-      : openGroup(system, b, settings))
+      : openGroup(system, b, settings, given.name === undefined))
     announceGroup(system, handle)
     return handle
   }) as never
@@ -138,10 +138,11 @@ export async function openGroup(
   system: Opener,
   inner: AnyBehavior,
   settings: GroupSettings,
+  hasDefaultName: boolean,
 ): Promise<Keyed<AnyBehavior>> {
   const { group } = settings
   const [{ id, hosts }] = sites(system) as [Site]
-  if (persistentName(inner) !== undefined) await openStoreFor(system, inner, group)
+  if (persistentName(inner) !== undefined) await openStoreFor(system, inner, group, hasDefaultName)
   const call = `${settings.isSingleton ? 'singleton' : 'sharded'} '${group}'`
   const requested = groupOf(inner, settings)
   const kind = shardRegion(inner, settings)

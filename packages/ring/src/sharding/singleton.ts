@@ -47,6 +47,6 @@ export function singleton<I extends unknown[], S, H>(
     // a host such as `replicated` keeps one actor running by itself, and a shard would only be one more part to lose
     if (isHosted(b)) return await openHosted(system, b, init, name === undefined ? {} : { name })!
     const settings = { group, shards: 1, init, idle: Infinity, table: undefined, isSingleton: true } as const
-    return (await openGroup(system, b, settings)).at(SINGLETON_KEY)
+    return (await openGroup(system, b, settings, name === undefined)).at(SINGLETON_KEY)
   }) as never
 }
