@@ -19,7 +19,7 @@ export interface RowRange<Id extends RowId = RowId> {
   readonly after?: Id | undefined
   /** Only rows with a smaller id. @default up to the last */
   readonly before?: Id | undefined
-  /** The maximum number of rows. @default 100 */
+  /** The maximum number of rows. @default no limit */
   readonly limit?: number | undefined
   /** Starts with the greatest id. @default `false` */
   readonly reverse?: boolean | undefined
@@ -37,7 +37,6 @@ export interface Rows<T, Id extends RowId = RowId> {
   list(range?: RowRange<Id>): Promise<{ id: Id; value: T }[]>
 }
 
-const DEFAULT_LIMIT = 100
 /** The number of digits of the largest safe integer. */
 const NUMBER_DIGITS = 16
 
@@ -65,7 +64,7 @@ export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string
     },
     async list(range = {}) {
       checkOptions('rows.list', range, { after: 'any', before: 'any', limit: 'whole', reverse: 'boolean' })
-      const { limit = DEFAULT_LIMIT, reverse } = range
+      const { limit = Infinity, reverse } = range
       const [after, before] = [range.after, range.before].map(id => (id === undefined ? undefined : nameOf(id)))
       const found = await keyData.readRows({ prefix, after, before, reverse, limit })
       return found.map(([name, text]) => ({
