@@ -20,6 +20,7 @@ import { type CommitOwner, CommitQueue } from './commit-queue.ts'
 import { followTurns } from './diverted-tells.ts'
 import { checkEarlyReply } from './early-reply.ts'
 import { Inbox } from './messages/inbox.ts'
+import { TellOrder } from './messages/tell-order.ts'
 import { indexerOf } from './indexes/indexer.ts'
 import { type Origin, runningOrigin } from './origin.ts'
 import { bodyOf, type EventBody } from './messages/message-body.ts'
@@ -216,7 +217,8 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (isRetriedMethod(method)) return false
     if (this.dropsSends()) return true
     if (!this.ownership.hasStarted || (this.isEnded && this.transactions.open === undefined)) return false
-    const body = encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`)
+    const call = encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`)
+    const body = `{"from":${JSON.stringify(this.cell.extra!.as!.id)},${call.slice(1)}`
     this.data.addTell(group.name, key, body)
     this.transactions.resendIfForeign(() => this.data.addTell(group.name, key, body))
     return true
@@ -249,7 +251,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.inbox.stored(changes)
     if (changes.tells !== undefined) this.thread.wake(changes.tells)
   }
-  /** A stored message fails only if it is rejected alone, as later ones pass a message that has failed. */
+  /** A stored message fails only if it is rejected alone, as a failure holds up the later tells of its sender. */
   onRejected({ cause, turns: count }: Changes, why: string): void {
     if (cause === undefined) return
     if (count === 1 || this.commits.singleTurnCommits > 0) this.inbox.rejected(cause, why)
@@ -268,6 +270,7 @@ export class Activation implements ActorTransactions, CommitOwner {
       },
       answer,
     )
+    this.inbox.order = TellOrder.of(this, answer)
   }
   #readReceipt(name: string, isOwn: boolean, done: (value: JsonText | null) => void): void {
     const { group, key } = this

@@ -70,6 +70,10 @@ export class Probation {
     this.#lastSuspect = suspect
   }
 
+  get hasSetAside(): boolean {
+    return this.#setAside.size > 0
+  }
+
   /** Resolves with the messages to handle once the key may start. Rejects if its hook is set aside. */
   async beforeStart(claimed: readonly StoredMessage[]): Promise<StoredMessage[]> {
     const activation = this.#activation

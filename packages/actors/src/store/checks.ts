@@ -68,8 +68,8 @@ function messageProblem(change: MessageChange): string | undefined {
   const problem = nameProblem('the name of a message', change.name)
   if (problem !== undefined || change.kind === 'delete') return problem
   if (change.kind === 'fail') {
-    const isCount = change.tries === (change.tries | 0) && change.tries > 0
-    return isCount ? integerProblem('a time', change.retryAt) : 'a failed message has at least one try'
+    const isCount = change.tries === (change.tries | 0) && change.tries >= 0
+    return isCount ? integerProblem('a time', change.retryAt) : 'the tries of a message are a whole number from 0 on'
   }
   if (change.name.startsWith('~')) return 'the name of a reminder must not start with ~'
   return (

@@ -51,7 +51,7 @@ describe('stored tells', () => {
       },
     ))
 
-  test('one that faults is tried after 1, 2 and 4 s, while later ones pass it; one that is refused is done', async () => {
+  test('one that faults is tried after 1, 2 and 4 s, while later ones wait; one that is refused is done', async () => {
     const tries: number[] = []
     let refusals = 0
     const b = script({
@@ -69,7 +69,7 @@ describe('stored tells', () => {
       await sim.sleep(60 * SECOND)
       expect(tries.slice(1).map((at, n) => Math.round((at - tries[n]!) / SECOND))).toEqual([1, 2, 4])
       expect([await logOf(group.at('b')), refusals, faults]).toEqual([
-        ['later', 'flaky'],
+        ['flaky', 'later'],
         1,
         Array(3).fill('flaky: broken'),
       ])

@@ -8,17 +8,16 @@ import { type AnyKey, type Ctx, run, script } from './script.ts'
 const numbers = Array.from({ length: 20 }, (_, n) => n)
 const flooding = script({ flood: ctx => numbers.forEach(n => (ctx.self as AnyKey).tell.note(n)) })
 
-test('a tell whose state the store rejects fails alone, and the others keep their order', () =>
+test('a tell whose state the store rejects fails alone, and all keep their order', () =>
   run(flooding, async ({ sim, a }) => {
     const accept = rejectCommits(({ state }) => state?.includes('13') === true)
-    const others = numbers.filter(n => n !== 13)
     sim.store.delay = 5
     await a.ask.flood()
     await sim.sleep(10_000)
-    expect((await a.ask.state()).log).toEqual(others)
+    expect((await a.ask.state()).log).toEqual(numbers.slice(0, 13))
     accept()
     await sim.sleep(60_000)
-    expect((await a.ask.state()).log).toEqual([...others, 13])
+    expect((await a.ask.state()).log).toEqual(numbers)
   }))
 
 test('tells that are too much for one commit keep their order, and later ones share commits again', () =>

@@ -248,7 +248,8 @@ function ofStoredGroup(group: string, spawned: readonly TroubleWire[]): Problem 
 function ofMessage({ group, key, name, kind, handler, tries, error: why }: MessageRow): Problem {
   const what = `The ${kind} ${handler ?? ''} for ${shown(key === '' ? group : `${group}/${key}`)}`
   const text = `${what} has failed ${tries === 1 ? 'once' : `${tries} times`}: ${shown(why ?? '')}`
-  return warning('failing-message', text, { kind: 'message', group, key, name })
+  const advice = "It holds up its sender's later tells to this key, until it succeeds or you discard it."
+  return warning('failing-message', text, { kind: 'message', group, key, name }, kind === 'tell' ? advice : null)
 }
 
 function ofReader({ reader, event, lag, error: why }: ReaderRow): Problem | undefined {

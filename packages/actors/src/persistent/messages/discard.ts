@@ -18,7 +18,7 @@ export type Discarded = { readonly nextAt: number | null } | 'not-failing' | 'bu
 
 export async function discardFailing(activation: Activation, name: string): Promise<Discarded> {
   const { core, inbox } = activation
-  const isFree = (): boolean => activation.isReady && !inbox.isHandling(name)
+  const isFree = (): boolean => activation.isReady && !inbox.isHandling(name) && inbox.order?.isLoading !== true
   for (const until = core.platform.now() + ATTEMPT_TIMEOUT_MS; ; await core.sleep(POLL_INTERVAL_MS)) {
     if (isFree()) {
       const { retries } = inbox

@@ -5,7 +5,7 @@
 // - A read does not show changes that are not stored yet. They are applied to its page, and so are all later ones.
 // - One message is queued at a time, in the order of the page.
 // - A message that fails stays in the store, and is tried again after a pause that doubles, but at the next time of
-//   its rule at the latest. Later ones pass it.
+//   its rule at the latest. The later tells of its sender wait for it (tell-order.ts), and other messages pass it.
 import { handlerIn } from '../../core/behaviors/built-in.ts'
 import { messageOf, UnknownMethod } from '../../core/errors.ts'
 import { MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../../core/frames/message.ts'
@@ -14,7 +14,8 @@ import type { Inbox as InboxPage, MessageChange, SetReminder, StoredMessage } fr
 import type { Activation } from '../activation.ts'
 import { Changes } from '../changes.ts'
 import { publishEvent } from './durable-events.ts'
-import { type CallBody, callOf } from './message-body.ts'
+import { type CallBody, callOf, senderOf } from './message-body.ts'
+import { HAS_LINES, TellOrder } from './tell-order.ts'
 import { scheduleOf } from '../reminders/schedule.ts'
 import { dueCall } from '../reminders/stored-reminder.ts'
 import { backoffMs } from '../../client/backoff.ts'
@@ -71,6 +72,8 @@ export class Inbox {
   setsTimers = true
   /** True if the latest read has left messages in the store. */
   isBehind = false
+  /** Set if a tell may be failing. */
+  order: TellOrder | undefined = undefined
   readonly #activation: Activation
   /** `queued`: a read waits for its batch. `sent`: the store has it. `handling`: its page is being worked off. */
   #phase: 'idle' | 'queued' | 'sent' | 'handling' | 'closed' = 'idle'
@@ -167,8 +170,19 @@ export class Inbox {
     for (const onRead of this.#onRead.splice(0)) onRead()
   }
   /** Takes the answer to the read or the claim. */
-  receive({ messages, more }: InboxPage): void {
+  receive(page: InboxPage): void {
     if (this.#phase !== 'sent') return
+    const preparing = this.order?.prepare(page.messages)
+    if (preparing === undefined) return this.#open(page)
+    // Each read has its own list, so the list shows whether another read has replaced this one.
+    const unseen = this.#unseen
+    const isAwaited = (): boolean => this.#phase === 'sent' && this.#unseen === unseen
+    preparing.then(
+      () => isAwaited() && this.#open(page),
+      (error: unknown) => isAwaited() && this.#activation.lose(messageOf(error)),
+    )
+  }
+  #open({ messages, more }: InboxPage): void {
     this.#phase = 'handling'
     this.isBehind = more
     if (messages.length > 0) {
@@ -213,6 +227,7 @@ export class Inbox {
   /** Takes note of a transaction that has ended. */
   changed(changes: Changes): void {
     if (changes.messages === undefined && !changes.forgets) return
+    this.order?.advance(changes)
     if (this.#phase === 'sent') this.#unseen.push(changes)
     if (this.#page === undefined) return
     applyTo(this.#page, changes)
@@ -288,7 +303,10 @@ export class Inbox {
   }
   /** Stores that a message has failed, and when to try it again. */
   failed(message: StoredMessage, error: unknown): void {
-    this.#recordBookkeeping(this.#failureOf(message, messageOf(error)))
+    this.recordBookkeeping(changes => {
+      changes.changeMessage(this.#failureOf(message, messageOf(error)))
+      if (senderOf(message) !== undefined) (this.order ??= TellOrder.empty(this.#activation)).failed(message, changes)
+    })
   }
   /**
    * Like `failed`, for a message whose commit the store has rejected. That ends the activation, so the failure is a
@@ -301,16 +319,18 @@ export class Inbox {
       ownership: { epoch },
       thread,
     } = this.#activation
-    void thread.store.send({ kind: 'commit', group, key, epoch, messages: [this.#failureOf(message, why)] })
+    const messages = [this.#failureOf(message, why)]
+    void thread.store.send({ kind: 'commit', group, key, epoch, messages, receipts: [HAS_LINES] })
   }
   #failureOf(message: StoredMessage, error: string): MessageChange {
     const { name, tries } = message
     return { kind: 'fail', name, tries: tries + 1, error, retryAt: retryTime(message, this.#activation.data.now()) }
   }
-  #recordBookkeeping(change: MessageChange): void {
+  /** Stores the changes that `fill` makes, which no handler can see. */
+  recordBookkeeping(fill: (changes: Changes) => void): void {
     const changes = new Changes()
     changes.isBookkeeping = true
-    changes.changeMessage(change)
+    fill(changes)
     this.#activation.record(changes)
   }
 
@@ -320,6 +340,7 @@ export class Inbox {
     if (this.#phase !== 'handling') return
     const { cell, core, probation } = this.#activation
     for (const message of this.#page?.values() ?? []) {
+      if (this.order?.tryHold(message) === true) continue
       this.isHeld = probation?.admits(message.name, () => this.#queueNext()) === false
       if (this.isHeld) return
       try {
@@ -379,7 +400,7 @@ export class Inbox {
       if (hasMore && publishing.size === 0) this.#request()
     }
     publishEvent(activation.thread, activation, message).then(
-      () => end(() => this.#recordBookkeeping({ kind: 'delete', name })),
+      () => end(() => this.recordBookkeeping(changes => changes.changeMessage({ kind: 'delete', name }))),
       (error: unknown) => end(() => this.#giveUpFor(message, error)),
     )
   }

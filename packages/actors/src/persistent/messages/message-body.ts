@@ -3,9 +3,12 @@
 // Invariant: this is a stored format. Only add optional fields to it.
 import { type CallKey, readCall, writeCall } from '../../core/actors/call.ts'
 import type { Identity } from '../../core/actors/caller.ts'
+import type { StoredMessage } from '../../store/contract.ts'
 
 /** A call of a handler: a stored tell, or a reminder. */
 export interface CallBody {
+  /** The id of a tell's sender, whose tells keep their order. It comes first in the text. */
+  readonly from?: string
   readonly method: string
   readonly args: readonly unknown[]
   readonly caller?: Identity
@@ -26,6 +29,9 @@ export function bodyOf(method: string, args: readonly unknown[]): CallBody {
   const { handler, args: own, caller, key } = readCall(method, args)
   return { method: handler, args: own, ...(caller && { caller }), ...(key && keyFieldsOf(key)) }
 }
+
+/** Returns a message's `from` as JSON, without parsing its arguments. Reminders and events have none. */
+export const senderOf = ({ body }: StoredMessage): string | undefined => /^\{"from":("(?:[^"\\]|\\.)*")/.exec(body)?.[1]
 
 function keyFieldsOf({ key, softDigest, digest = softDigest, keepMs, renewals }: CallKey): Partial<CallBody> {
   const terms = { ...(keepMs !== undefined && { keepMs }), ...(renewals && { renewals }) }

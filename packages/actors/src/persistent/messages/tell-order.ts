@@ -1,0 +1,155 @@
+// Keeps the stored tells of each sender in order while one of them fails. The failing tell and those behind it form a line.
+//
+// Invariants:
+// - Only the first tell of a line may start. The others are held: hidden in the store as a failing one is, but without
+//   a try. So they cost no sweeps, and fill no page that other senders need.
+// - The commit that deletes the first tell of a line makes the next ones ready.
+// - Pages do not show hidden tells, so a key with lines has a receipt that says so. A claim brings it along, and only then
+//   are the lines read. Other releases ignore it.
+// - SQL, a forced discard or an older node may delete a first tell unnoticed. So a tell is held only behind one that the
+//   store still has, and for a limited time.
+import {
+  type Claimed,
+  type FailMessage,
+  MAX_INBOX_MESSAGES,
+  type MessageId,
+  NEVER,
+  type Receipt,
+  type StoredMessage,
+} from '../../store/contract.ts'
+import type { Activation } from '../activation.ts'
+import type { Changes } from '../changes.ts'
+import { senderOf } from './message-body.ts'
+
+/** The receipt of a key that may have lines. Its name sorts before those of calls, so it is in the claim's page. */
+export const HAS_LINES: Receipt = { name: '!failing', value: '{}', expires: NEVER }
+/** A held tell is checked again after this time. */
+const HOLD_MS = 600_000
+const PAGE_MESSAGES = 1_000
+const HELD = 'it waits behind an earlier tell of its sender that has failed'
+
+/** The names of one sender's tells, oldest first, and whether each is held. */
+type Line = Map<string, boolean>
+const firstOf = (line: Line | undefined): string | undefined => line?.keys().next().value
+
+export class TellOrder {
+  /** True while the lines are being read, which a change to them would outdate. */
+  isLoading = false
+  readonly #activation: Activation
+  /** By sender. */
+  readonly #lines = new Map<string, Line>()
+  /** The sender of each tell that is in a line. */
+  readonly #senders = new Map<string, string>()
+  /** True if the store may have other lines than these. */
+  #isStale = true
+
+  constructor(activation: Activation) {
+    this.#activation = activation
+  }
+  /** Returns the order of a key that has just been claimed, unless none of its tells can be failing. */
+  static of(activation: Activation, { receipts }: Claimed): TellOrder | undefined {
+    const mayFail = receipts.some(({ name }) => name === HAS_LINES.name) || activation.probation?.hasSetAside === true
+    return mayFail ? new TellOrder(activation) : undefined
+  }
+  /** Returns the order of a key whose first tell is about to fail. */
+  static empty(activation: Activation): TellOrder {
+    const order = new TellOrder(activation)
+    order.#isStale = false
+    return order
+  }
+
+  /** Brings the lines up to date for a page. Returns undefined if that needs no read. No tell may start meanwhile. */
+  prepare(page: readonly StoredMessage[]): Promise<void> | undefined {
+    const firsts = new Set(page.flatMap(message => firstOf(this.#lines.get(senderOf(message) ?? '')) ?? []))
+    for (const { name } of page) firsts.delete(name)
+    if (!this.#isStale && firsts.size === 0) return undefined
+    this.isLoading = true
+    return this.#refresh([...firsts]).finally(() => (this.isLoading = false))
+  }
+  async #refresh(firsts: readonly string[]): Promise<void> {
+    if (!this.#isStale && (await this.#areStored(firsts))) return
+    const { group, key, thread, data } = this.#activation
+    await data.stored()
+    this.#lines.clear()
+    this.#senders.clear()
+    for (let after: MessageId | undefined, hasMore = true; hasMore;) {
+      const query = { group, key, after, limit: PAGE_MESSAGES }
+      const { items, more } = await thread.store.retrying(
+        () => thread.store.messages(query),
+        () => !data.isEnded,
+      )
+      for (const message of items) if (message.ready > 0) this.#enter(message, message.tries === 0)
+      hasMore = more && items.length > 0
+      if (hasMore) after = { group, key, name: items.at(-1)!.name }
+    }
+    this.#isStale = false
+    if (!data.isEnded) this.#activation.inbox.recordBookkeeping(changes => this.#release(this.#lines.values(), changes))
+  }
+  #areStored(names: readonly string[]): Promise<boolean> {
+    const { group, key, thread } = this.#activation
+    return new Promise(resolve =>
+      thread.store.submit(
+        this.#activation,
+        () => ({ kind: 'inbox', group, key, names }) as const,
+        answer => resolve(answer.kind !== 'failed' && answer.messages.length === names.length),
+      ),
+    )
+  }
+
+  /** Holds a tell that is behind a failing one of its sender, and then returns true. */
+  tryHold(message: StoredMessage): boolean {
+    const { name } = message
+    const first = firstOf(this.#lines.get(senderOf(message) ?? ''))
+    if (first === undefined || name <= first) return false
+    this.#enter(message, true)
+    const { inbox, data } = this.#activation
+    inbox.recordBookkeeping(changes => changes.changeMessage(hiddenUntil(name, data.now() + HOLD_MS)))
+    return true
+  }
+  /** Makes a tell that has failed the first of its line. */
+  failed(message: StoredMessage, changes: Changes): void {
+    this.#enter(message, false)
+    changes.addReceipt(HAS_LINES)
+  }
+  #enter(message: StoredMessage, isHeld: boolean): void {
+    const sender = senderOf(message)
+    if (sender === undefined) return
+    this.#lines.set(sender, (this.#lines.get(sender) ?? new Map<string, boolean>()).set(message.name, isHeld))
+    this.#senders.set(message.name, sender)
+  }
+
+  /** Takes the tells that a transaction deletes out of their lines, and adds to it what follows from that. */
+  advance(changes: Changes): void {
+    const shortened = new Set<Line>()
+    for (const [name, list] of changes.messages ?? []) {
+      const sender = this.#senders.get(name)
+      if (sender === undefined || list.at(-1)!.kind !== 'delete') continue
+      const line = this.#lines.get(sender)!
+      this.#senders.delete(name)
+      line.delete(name)
+      shortened.add(line)
+      if (line.size === 0) this.#lines.delete(sender)
+    }
+    if (shortened.size > 0) this.#release(shortened, changes)
+  }
+  /** Makes a page of tells ready in each line that begins with a held one. */
+  #release(lines: Iterable<Line>, changes: Changes): void {
+    const now = this.#activation.data.now()
+    for (const line of lines) {
+      if (line.values().next().value !== true) continue
+      for (const name of line.keys().take(MAX_INBOX_MESSAGES)) {
+        line.set(name, false)
+        changes.changeMessage(hiddenUntil(name, now))
+      }
+    }
+    if (this.#lines.size === 0) changes.addReceipt({ ...HAS_LINES, expires: 0 })
+  }
+}
+
+const hiddenUntil = (name: string, retryAt: number): FailMessage => ({
+  kind: 'fail',
+  name,
+  tries: 0,
+  error: HELD,
+  retryAt,
+})
