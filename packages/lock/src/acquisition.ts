@@ -93,15 +93,18 @@ export class Acquisition {
   /** Runs `work` under the lock, and then releases it. */
   async use<T>(work: (lock: HeldLock) => T): Promise<Awaited<T>> {
     const lock = await this.run(true)
+    let result: Awaited<T>
     try {
-      const result = await (this.#owner === undefined ? work(lock) : this.#owner.enclose(() => work(lock)))
-      if (lock.remaining() > 0) return result
-      const { reason } = lock.signal
-      if (!(LockLost.is(reason) && reason.data.why === 'released')) throw reason
-      return result
+      result = await (this.#owner === undefined ? work(lock) : this.#owner.enclose(() => work(lock)))
+      if (lossOf(lock) !== undefined) throw lock.signal.reason
+    } catch (error) {
+      // Libraries replace the reason of an aborted signal by an error of their own.
+      const loss = lossOf(lock)
+      throw loss === undefined || loss === error ? error : new LockLost(loss.data, { actor: loss.actor, cause: error })
     } finally {
       await lock.release()
     }
+    return result
   }
 
   /** Waits for the lock. `isScoped`: the caller is certain to release it when its code ends. */
@@ -273,7 +276,8 @@ export class Acquisition {
   }
   /** Withdraws the request, unless the server has refused its only ask. Returns the error for the caller. */
   #withdraw(error: unknown): unknown {
-    const known = lockErrorOf(error)
+    const actor = this.#target.locks.id
+    const known = lockErrorOf(error, actor)
     try {
       if (known === error || this.#isRepeated) detached(this.#target.locks).tell.giveUp(this.#request.id)
     } catch {
@@ -282,7 +286,13 @@ export class Acquisition {
     if (this.#wait === 0 || !(Busy.is(error) || WaitTimeout.is(error))) return known
     return new WaitTimeout(
       { lock: this.#target.name, waited: this.#platform.now() - this.#startedAt },
-      { cause: error },
+      { actor, cause: error },
     )
   }
+}
+
+/** Returns why a lock was lost, or undefined if it is still held or its holder has released it. */
+function lossOf(lock: HeldLock): LockLost | undefined {
+  const reason = lock.remaining() > 0 ? undefined : (lock.signal.reason as LockLost)
+  return reason?.data.why === 'released' ? undefined : reason
 }

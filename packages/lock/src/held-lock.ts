@@ -286,7 +286,8 @@ export class HeldLock implements AsyncDisposable {
    */
   #abort(): void {
     if (this.#lossReason === undefined) return
-    this.#controller?.abort(new LockLost({ lock: this.name, token: this.token, why: this.#lossReason }))
+    const data = { lock: this.name, token: this.token, why: this.#lossReason }
+    this.#controller?.abort(new LockLost(data, { actor: this.#granted.locks.id }))
   }
   /**
    * Sets a timer for the end of the lease. Renewals do not reset it: when it fires, it checks and sets itself again.

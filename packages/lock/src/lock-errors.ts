@@ -3,9 +3,17 @@
 // Invariant: an error is identified by its `code` everywhere. The client makes it an instance of its class on the
 // calling thread. After crossing threads again it is a plain Refusal with the same code and data, which
 // `Busy.is(error)` also recognizes.
-import { Refusal } from '@troupe/actors'
+//
+// An error that the client makes or converts names the lock server as its `actor`. So a persistent handler that lets it
+// escape is rolled back, as for any refusal that is not its own.
+import { type ActorId, Refusal } from '@troupe/actors'
 import type { WaitStep } from './deadlock.ts'
 import { ALL } from './lock.ts'
+
+interface About {
+  readonly actor?: ActorId
+  readonly cause?: unknown
+}
 
 function lockError<Data>(code: string, text: (data: Data) => string) {
   return class extends Refusal<Data> {
@@ -13,7 +21,7 @@ function lockError<Data>(code: string, text: (data: Data) => string) {
     static is(error: unknown): error is Refusal<Data> {
       return error instanceof Refusal && error.code === code
     }
-    constructor(data: Data, about: { cause?: unknown } = {}) {
+    constructor(data: Data, about: About = {}) {
       super(code, data, { message: text(data), ...about })
     }
   }
@@ -111,12 +119,12 @@ function describeCycle(path: readonly WaitStep[]): string {
 
 const classes = [Busy, WaitTimeout, LockLost, LockReentered, LockCycle, LockMismatch, LockTableFull, LockGivenUp]
 const more = [LockRequestInvalid, StaleToken, NoToken]
-const byCode = new Map<string, new (data: never, about: { cause?: unknown }) => Refusal>(
+const byCode = new Map<string, new (data: never, about: About) => Refusal>(
   [...classes, ...more].map(Class => [Class.code, Class as never]),
 )
 
 /** Converts a plain Refusal with a lock error's code into an instance of that class. Returns other errors unchanged. */
-export function lockErrorOf(error: unknown): unknown {
+export function lockErrorOf(error: unknown, actor: ActorId): unknown {
   const Class = error instanceof Refusal && error.constructor === Refusal ? byCode.get(error.code) : undefined
-  return Class === undefined ? error : new Class((error as Refusal).data as never, { cause: error })
+  return Class === undefined ? error : new Class((error as Refusal).data as never, { actor, cause: error })
 }

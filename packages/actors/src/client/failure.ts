@@ -1,16 +1,19 @@
 // Builds the error of a failed call or feed, from the gateway's problem document or, without one, from the client's.
 //
 // Invariants:
-// - A handler's refusal arrives as the Refusal that the handler threw.
+// - A handler's refusal arrives as the Refusal that the handler threw. It names the gateway as its `actor`, so that a
+//   handler which lets it escape does not count as its source.
 // - Every error's `ran` tells whether the handler ran. A `status` of 0 means that there was no response.
 import type { Problem } from './door-types.ts'
-import { type Ran, Refusal, TroupeError } from './refusal.ts'
+import { type ActorId, type Ran, Refusal, TroupeError } from './refusal.ts'
 
 /** The error that a client's calls reject with, and that `problem` receives. docs/reference/http.md lists the codes. */
 export type CallError = TroupeError & Pick<Problem, 'status' | 'issues' | 'retryAfter'>
 
 export function failureOf({ status, code, detail, ran, refused, data, issues, retryAfter }: Problem): CallError {
-  const error = refused ? new Refusal(code, data, { message: detail, ran }) : new TroupeError(code, detail, { ran })
+  const error = refused
+    ? new Refusal(code, data, { message: detail, ran, actor: 'gateway' as ActorId })
+    : new TroupeError(code, detail, { ran })
   return Object.assign(error, { status, issues, retryAfter }) as CallError
 }
 

@@ -265,7 +265,7 @@ function problemOf({ head, body }: RemoteResponse): Problem | undefined {
 /** The codes by which the other cluster sheds load. Like the refusals of this one, they restart no actor. */
 const REFUSAL_CODES = new Set(['mailbox-full', 'not-stored', 'group-refused', 'too-many-calls', 'too-many-requests'])
 function errorOf({ code, detail, ran, refused, data }: Problem, door: string, path: string): unknown {
-  if (refused) return new Refusal(code, data, { message: detail, ran })
+  if (refused) return new Refusal(code, data, { message: detail, ran, actor: door as ActorId })
   const handler = path.slice(path.lastIndexOf('/') + 1)
   const missing = `it has no handler '${handler}', or no such key: name the handler in the reads or calls of the door`
   const message = `${door}: ${code === 'not-found' ? missing : detail}`

@@ -1,8 +1,8 @@
 // Runs a persistent actor's handler or hook as a transaction, and holds a reply until the store has what it depends on.
 //
 // Invariants:
-// - A turn that returns or refuses is committed. One that faults is taken back. So is one whose refusal says that the
-//   call has not run, as when it has escaped from an ask.
+// - A turn that returns or refuses is committed. One that faults is taken back. So is one that only passes a refusal
+//   on, as from an ask or a lock, or whose refusal says that the call has not run.
 // - No reply or refusal leaves before all earlier turns are stored, also from a readonly handler.
 // - If a turn ends because its key is lost or cannot be read, its asker gets `not-stored`, after which it may ask again.
 // - A tell that is lost with a failed commit becomes a dead letter. A stored message is simply still there.
@@ -17,7 +17,7 @@ import { MESSAGES } from '../core/turns/extra.ts'
 import { type Turn, isPromise } from '../core/turns/turn.ts'
 import type { Activation } from './activation.ts'
 import type { Changes } from './changes.ts'
-import { isAnswer, NotStored } from './errors.ts'
+import { isOwnAnswer, NotStored } from './errors.ts'
 import type { Transaction } from './transaction.ts'
 
 export type Outcome = { readonly value: unknown } | { readonly error: unknown }
@@ -156,7 +156,10 @@ class HandlerCall implements AwaitingCall {
     const { transactions, commits } = this.#activation
     const transaction = this.transaction
     const isDeferred = this.#turn.fate === 'forwarded' || ('value' in outcome && outcome.value instanceof DeferredReply)
-    if ('error' in outcome && !isAnswer(outcome.error)) {
+    if ('error' in outcome && outcome.error instanceof Refusal && transaction?.delivery !== undefined) {
+      if (this.#putsOff(transaction, outcome.error)) return
+    }
+    if ('error' in outcome && !isOwnAnswer(outcome.error)) {
       if (transaction !== undefined) this.#abort(transaction, outcome.error)
       // The data of a refusal may show what earlier turns have done.
       if (outcome.error instanceof Refusal && this.#turn.asker !== undefined && !commits.isStored)
@@ -165,7 +168,6 @@ class HandlerCall implements AwaitingCall {
         this.failAsker(outcome.error)
       return
     }
-    if ('error' in outcome && transaction?.delivery !== undefined && this.#putsOff(transaction, outcome.error)) return
     if (transaction === undefined) transactions.endImplicit()
     else {
       try {
@@ -181,16 +183,18 @@ class HandlerCall implements AwaitingCall {
   }
 
   /**
-   * Logs the refusal of a stored message, as no caller hears it. If a wrapper, such as a rate limit, has kept it from
-   * its handler, takes the turn back so that the message is tried again, and returns true.
+   * Logs the refusal of a stored message, as no caller hears it. Unless that is the handler's own answer, takes the turn
+   * back so that the message is tried again, and returns true. A wrapper's, such as that of a rate limit, is not.
    */
-  #putsOff(transaction: Transaction, refusal: unknown): boolean {
+  #putsOff(transaction: Transaction, refusal: Refusal): boolean {
     const { isIntercepted, method } = this.#turn
-    const fate = isIntercepted ? 'by a wrapper, and is tried again later' : 'and is deleted'
+    const isKept = isIntercepted || !isOwnAnswer(refusal)
+    const source = refusal.actor || (isIntercepted ? 'a wrapper' : 'its handler')
+    const fate = isKept ? `by ${source}, and is tried again later` : 'and is deleted'
     const text = `a stored ${transaction.delivery!.message.kind} for '${method.name}' was refused ${fate}: ${messageOf(refusal)}`
     this.#activation.data.log('warn', text)
-    if (isIntercepted) this.#abort(transaction, refusal)
-    return isIntercepted
+    if (isKept) this.#abort(transaction, refusal)
+    return isKept
   }
 
   #abort(transaction: Transaction, error: unknown): void {

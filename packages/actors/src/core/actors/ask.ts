@@ -7,7 +7,7 @@
 // - Numbers repeat only after 2^31 asks, because a deferred reply may keep its number indefinitely.
 // - A Chain lists the waiting turns, innermost first. An entry names actor and turn, so an ended turn makes no cycle.
 import { inMessage } from './display-names.ts'
-import { Aborted, Expired, isLoss, type Ran, type TroupeError } from '../errors.ts'
+import { Aborted, Expired, isLoss, type Ran, Refusal, type TroupeError } from '../errors.ts'
 import type { Address } from './address.ts'
 import { TimerNode } from '../timers.ts'
 import type { ActorThread } from './thread.ts'
@@ -293,6 +293,9 @@ export class Ask extends TimerNode implements Asker {
       this.core.asks.expectLate((this.#hooks.lateNumber = number), this)
   }
   #rejectWith(error: TroupeError): void {
+    // A deferred refusal names no actor yet. An asker that lets it escape would count as its source.
+    if (error instanceof Refusal && error.actor === '' && error.ran === 'yes')
+      Object.assign(error, { actor: this.target.id })
     this.#hooks?.onFailure?.(error)
     if (this.via !== undefined) addKey(error, this.via.userKey, this.via.id)
     this.core.failures.reject(error, this.#resolve, this.#reject)

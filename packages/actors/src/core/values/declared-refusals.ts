@@ -62,7 +62,9 @@ export function toRefusal<T>(error: T): T | Refusal {
   const code = codeOf(error)
   if (code === undefined) return error
   const data = { ...publicPart(error, fieldsOf(error)), name: error.name }
-  return Object.assign(new Refusal(code, data, { message: error.message }), { stack: error.stack ?? '' })
+  // A handler that adds to another actor's refusal still only passes it on.
+  const about = { message: error.message, ...(original && { actor: original.actor }) }
+  return Object.assign(new Refusal(code, data, about), { stack: error.stack ?? '' })
 }
 
 /** Includes inherited fields, as the caller may get a superclass: `http-errors` keeps `status` on each subclass. */

@@ -16,7 +16,7 @@ import { Expired, InvalidCall, NotSendable, relocated, OVERLOAD, type TroupeErro
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import { Dialogue, type Order, type Report } from './dialogue.ts'
-import { isAnswer, NotStored } from '../errors.ts'
+import { isOwnAnswer, NotStored } from '../errors.ts'
 import { Origin } from '../origin.ts'
 import { receiptName } from '../idempotency/receipts.ts'
 import type { Transaction } from '../transaction.ts'
@@ -166,7 +166,7 @@ class Participant implements Asker, AwaitingCall {
     } catch (thrown) {
       const error = toRefusal(thrown)
       if (error instanceof NotStored && error.actor === activation.id) this.failAsker(error)
-      if (!isAnswer(error)) throw error
+      if (!isOwnAnswer(error)) throw error
       return { refusal: core.failures.tracedRefusal(error, cell.address, call.handler) }
     } finally {
       core.timers.clear(turn)
