@@ -34,6 +34,8 @@ import { toRefusal } from '../values/declared-refusals.ts'
 const MAX_UNCOUNTED_BYTES = 64
 /** A port transfers buffers without a copy. Below this size, its message costs more than a copy through shared memory. */
 export const MIN_POSTED_BYTES: number = 128 * 1024
+/** A function that has reported this many progress values more than its listeners have handled is paused. */
+export const MAX_UNDELIVERED = 256
 /** The way out for the unsendable arguments that `run` takes in another form. */
 const ARGUMENT_ADVICE: ReadonlyMap<string, string> = new Map([
   ['a locked stream', 'release its reader or writer first'],
@@ -54,6 +56,8 @@ export interface Job extends Attached {
   readonly bytes: number
   /** The time on the system's clock from which the function must not be called, or Infinity. */
   readonly expiresAt: number
+  /** True if the arguments have a `progress` listener, so that the function may be paused. */
+  readonly hasListeners?: boolean
 }
 
 /** `expired`: the job's deadline had passed, so its function was not called. */
@@ -83,7 +87,16 @@ export function jobOf(
   const collector = new AttachmentCollector(listeners)
   const packed = pack(codec, single ? args[0] : args, `${name}: ${single ? 'argument' : 'arguments'}`, collector)
   const bytes = collector.copiedBytes + (packed.length > MAX_UNCOUNTED_BYTES ? packed.length : 0)
-  return { url, name, args: packed, single, bytes, expiresAt, ...collector.take(name) }
+  return {
+    url,
+    name,
+    args: packed,
+    single,
+    bytes,
+    expiresAt,
+    hasListeners: listeners.length > 0,
+    ...collector.take(name),
+  }
 }
 /** Closes the ports, streams and handles among the arguments of a call that is refused before it has a job. */
 export function closeArguments(args: readonly unknown[], codec: FrameCodec, reason: unknown): void {

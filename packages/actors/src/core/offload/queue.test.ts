@@ -1,7 +1,7 @@
 // Who runs, who waits, and who is turned away. The pool here is one that ends a run when the test says so.
 import { describe, expect, test } from 'vitest'
 import { MailboxFull } from '../errors.ts'
-import type { Job, JobOutcome } from './job.ts'
+import { type Job, type JobOutcome, MAX_UNDELIVERED } from './job.ts'
 import { defaultLimits } from '../platform.ts'
 import { type JobClient, RunQueue, type Submission } from './queue.ts'
 
@@ -25,7 +25,9 @@ function pool(width: number, limits = defaultLimits, lookahead = 0) {
     return { withdraw: () => [...running.keys()].indexOf(name) >= width && running.delete(name), cancel: reject }
   }
   const offloading = { width, lookahead, submit, isMemoryShort: () => (memory.checks++, memory.isShort) }
-  const core = { limits, platform: { now: () => 0 } }
+  const timers: (() => void)[] = []
+  const later = (_ms: number, run: () => void) => (timers.push(run), () => void timers.pop())
+  const core = { limits, later, platform: { now: () => 0 } }
   const queue = new RunQueue(offloading, limits, undefined as never, core as never)
   const add = (name: string, bytes = 0) => {
     const { promise, resolve, reject } = Promise.withResolvers<JobOutcome>()
@@ -40,8 +42,23 @@ function pool(width: number, limits = defaultLimits, lookahead = 0) {
     return [...running.keys()]
   }
   const end = (name: string): void => running.get(name)!.resolve(outcome)
-  return { queue, add, run, end, settled, running, memory }
+  return { queue, add, run, end, settled, running, memory, timers }
 }
+
+test('a paused function lends its place to a run without listeners, and to one with listeners only after a stall', async () => {
+  const { queue, run, end, settled, timers } = pool(1, defaultLimits, 8)
+  const client = { resolve() {}, reject() {}, progress: () => new Promise(() => {}) }
+  const [first] = ['a', 'b', 'c'].map(name => queue.add({ ...job(name), hasListeners: true }, client))
+  void run('plain')
+  for (let value = 0; value < MAX_UNDELIVERED; value++) void first!.progress(0, outcome)
+  expect(await settled()).toEqual(['a', 'plain'])
+  end('plain')
+  expect(await settled()).toEqual(['a'])
+  timers.pop()!()
+  expect(await settled()).toEqual(['a', 'c'])
+  end('a')
+  expect(queue.counts).toEqual({ running: 1, waiting: 1 })
+})
 
 test('as many run as there are threads; the others follow in the order in which they came', async () => {
   const { run, end, settled } = pool(2)

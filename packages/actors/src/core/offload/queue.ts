@@ -2,6 +2,9 @@
 //
 // Invariants:
 // - The oldest `width` runs are active, and no run waits while fewer are.
+// - A function that is paused for its progress listener lends its place, as the listener may wait for another run. A run
+//   without listeners takes that at once. One with listeners could be paused too, and slow listeners would start threads
+//   without end. So it takes the place only when all functions are paused, and no listener has gone on for STALL_MS.
 // - The pool also gets the next `lookahead` runs, so that a thread that becomes free need not wait for this thread. Such a
 //   run counts as waiting until an active one ends.
 // - A run that is withdrawn never starts, and retains nothing.
@@ -16,9 +19,11 @@ import { Congestion, type Waiter } from '../turns/overload/congestion.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import { ArgumentBudget } from './argument-budget.ts'
 import type { ThreadPost } from './attachments.ts'
-import type { Job, JobOutcome, OnProgress } from './job.ts'
+import { type Job, type JobOutcome, MAX_UNDELIVERED, type OnProgress } from './job.ts'
 import { type Linked, LinkedList } from './linked-list.ts'
 import type { Patience } from './patience.ts'
+
+const STALL_MS = 1_000
 
 /** The thread pool that runs blocking or CPU-heavy functions away from the actors' threads. */
 export interface Offloading {
@@ -31,6 +36,8 @@ export interface Offloading {
   readonly lookahead: number
   /** Only on thread 0. A pool without threads of its own lets the job use `resources`, those of thread 0. */
   submit(job: Job, client: JobClient, resources: Resources): Submission
+  /** Allows this many threads, if that is more than `width`. Returns true if the pool has more than `width` now. */
+  widen?(threads: number): boolean
   /** True if the process, or this thread's heap, has little memory left. */
   isMemoryShort(): boolean
   /** Closes the resources of the pool's idle threads, and resolves within `withinMs`. */
@@ -72,6 +79,8 @@ export class QueuedRun implements JobClient, Linked<QueuedRun> {
   /** Set once somebody with a deadline has waited long for the run, while it was in the queue. */
   waiter: Waiter | undefined = undefined
   readonly #queue: RunQueue
+  /** The number of progress values that the listeners have yet to handle. */
+  #undelivered = 0
 
   constructor(queue: RunQueue, job: Job, client: JobClient) {
     this.#queue = queue
@@ -79,7 +88,12 @@ export class QueuedRun implements JobClient, Linked<QueuedRun> {
     this.client = client
   }
   progress(listener: number, value: JobOutcome): Promise<unknown> | undefined {
-    return this.client.progress(listener, value)
+    const delivered = this.client.progress(listener, value)
+    if (delivered === undefined) return undefined
+    if (++this.#undelivered === MAX_UNDELIVERED && !this.isEnded) this.#queue.pause(this)
+    return delivered.then(() => {
+      if (this.#undelivered-- === MAX_UNDELIVERED) this.#queue.resume(this)
+    })
   }
   resolve(outcome: JobOutcome): void {
     this.#queue.release(this, outcome.kind === 'expired')
@@ -104,7 +118,7 @@ export class QueuedRun implements JobClient, Linked<QueuedRun> {
   }
 }
 
-type QueueOffloading = Pick<Offloading, 'width' | 'lookahead' | 'submit' | 'isMemoryShort'>
+type QueueOffloading = Pick<Offloading, 'width' | 'lookahead' | 'submit' | 'widen' | 'isMemoryShort'>
 
 export class RunQueue {
   readonly #offloading: QueueOffloading
@@ -119,6 +133,10 @@ export class RunQueue {
   /** The pool has all waiting runs before this one, and none from it on. */
   #firstUnsubmitted: QueuedRun | undefined = undefined
   #ahead = 0
+  readonly #paused = new Set<QueuedRun>()
+  /** True from a loan of a place until the pool's further threads have ended. They would take the runs of the lookahead. */
+  #hasLent = false
+  #cancelStall: (() => void) | undefined = undefined
 
   constructor(offloading: QueueOffloading, limits: MailboxSize, resources: Resources, core: TurnThread) {
     this.#core = core
@@ -149,6 +167,8 @@ export class RunQueue {
     run.submission ??= this.#offloading.submit(run.job, run, this.#resources)
   }
   #submitAhead(): void {
+    if (this.#paused.size > 0) return this.#lend()
+    if (this.#hasLent && (this.#hasLent = this.#offloading.widen?.(this.#active) === true)) return
     for (let run = this.#firstUnsubmitted; run !== undefined; run = this.#firstUnsubmitted) {
       if (run.waiter !== undefined || this.#ahead >= this.#offloading.lookahead) return
       this.#firstUnsubmitted = run.next
@@ -162,6 +182,7 @@ export class RunQueue {
   release(run: QueuedRun, hasExpired = false): void {
     if (run.isEnded) return
     run.isEnded = true
+    if (this.#paused.size > 0) this.resume(run)
     if (hasExpired) this.#noteExpiry(run)
     else this.#completed = (this.#completed + 1) | 0
     if (run.isActive) this.#activateNext()
@@ -171,6 +192,7 @@ export class RunQueue {
   /** Makes room for a run that is being cancelled. */
   abandon(run: QueuedRun, hasExpired: boolean): void {
     run.isEnded = true
+    this.resume(run)
     // An expired run frees its thread, so in a queue that is too long each run starts just in time to expire. Such a run
     // has a waiter too, and counts like one that has expired in the queue.
     if (hasExpired) this.#noteExpiry(run)
@@ -183,11 +205,56 @@ export class RunQueue {
     })
   }
   #activateNext(): void {
-    this.#active--
+    if (--this.#active >= this.#offloading.width) return
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
       this.#dequeue(next)
       if (next.submission !== undefined || !this.#tryShed(next)) return this.#activate(next)
     }
+  }
+
+  // ── paused functions ──────────────────────────────────────────────────────────────────────────────────────────
+
+  pause(run: QueuedRun): void {
+    this.#paused.add(run)
+    this.#lend()
+  }
+  resume(run: QueuedRun): void {
+    if (!this.#paused.delete(run)) return
+    this.#cancelStall?.()
+    this.#cancelStall = undefined
+  }
+  /** Starts waiting runs in the places of paused functions. */
+  #lend(): void {
+    let run = this.#waiting.first
+    while (run !== undefined && this.#active - this.#paused.size < this.#offloading.width) {
+      const { next } = run
+      if (run.job.hasListeners !== true) this.#borrow(run)
+      run = next
+    }
+    if (this.#waiting.size === 0 || this.#paused.size < this.#active) return
+    this.#cancelStall ??= this.#core.later(STALL_MS, () => {
+      this.#cancelStall = undefined
+      // If a listener waits for a run, that is younger than the runs that were queued before it.
+      const { last } = this.#waiting
+      if (last !== undefined && this.#paused.size >= this.#active) this.#borrow(last)
+    })
+  }
+  #borrow(run: QueuedRun): void {
+    // The pool starts its jobs in order, so it must have none before this one.
+    while (this.#ahead > 0) if (!this.#takeBackLast()) break
+    this.#dequeue(run)
+    this.#hasLent = true
+    this.#offloading.widen?.(this.#active + 1)
+    this.#activate(run)
+  }
+  /** Takes the youngest run of the lookahead back from the pool. Returns false if a thread has it. */
+  #takeBackLast(): boolean {
+    const last = this.#firstUnsubmitted?.previous ?? this.#waiting.last!
+    if (!last.withdraw()) return false
+    this.#firstUnsubmitted = last
+    this.#ahead--
+    last.isAhead = false
+    return true
   }
 
   // ── overload ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -196,13 +263,7 @@ export class RunQueue {
     if (run.isEnded || (run.isActive && run.waiter === undefined)) return
     const startedAt = this.#core.platform.now() - waitedMs
     run.waiter = { startedAt, until: startedAt + timeoutMs, sender: hasBegun || undefined }
-    while (!run.isActive && run.submission !== undefined) {
-      const last = this.#firstUnsubmitted?.previous ?? this.#waiting.last!
-      if (!last.withdraw()) return
-      this.#firstUnsubmitted = last
-      this.#ahead--
-      last.isAhead = false
-    }
+    while (!run.isActive && run.submission !== undefined) if (!this.#takeBackLast()) return
   }
   #noteExpiry({ waiter }: QueuedRun): void {
     if (waiter !== undefined) this.#congestion.noteExpiry(waiter, this.#core.platform.now())

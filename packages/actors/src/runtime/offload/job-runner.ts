@@ -18,6 +18,7 @@ import {
   freeBuffersOf,
   type Job,
   type JobOutcome,
+  MAX_UNDELIVERED,
   MIN_POSTED_BYTES,
   notTransferable,
   perform,
@@ -48,8 +49,6 @@ import { postWithStreams, restoreStreams } from './transferred-streams.ts'
 
 const TURN_MS = 0.1
 const MAX_STEPS_PER_TURN = 64
-/** A function that has reported this many progress values more than its caller has received waits for the caller. */
-const MAX_UNDELIVERED = 256
 
 export interface JobRunnerDeps {
   readonly codec: FrameCodec

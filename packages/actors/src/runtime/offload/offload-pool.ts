@@ -72,6 +72,8 @@ export class OffloadPool {
   readonly #jobs: PendingJobs
   readonly #watch: OutcomeWatch
   #minThreads: number
+  /** The most threads. It exceeds the option while functions are paused. */
+  #width: number
   #isClosed = false
   #isDispatchQueued = false
   #lastNumber = 0
@@ -90,6 +92,7 @@ export class OffloadPool {
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
     this.#options = options
     this.#minThreads = minThreads
+    this.#width = width
     this.#workerOptions = {
       url: isRequired
         ? new URL(`./offload-worker${extension}`, import.meta.url)
@@ -126,6 +129,12 @@ export class OffloadPool {
     return pending
   }
 
+  /** Allows this many threads, but no fewer than the option. Returns true if the pool has more than that now. */
+  widen(width: number): boolean {
+    this.#width = Math.max(width, this.#options.width)
+    return this.#threads.size > this.#options.width
+  }
+
   /** Passes on as many jobs as possible, and starts or wakes a thread for each. */
   #dispatch(): void {
     if (this.#isClosed) return
@@ -134,7 +143,7 @@ export class OffloadPool {
     const ready = this.#ready.length
     for (jobs.offerBacklog(ready); backlog.size > 0 && inRing.size < ready; jobs.offerBacklog(ready)) this.#postFirst()
     this.#heldAt = backlog.size > 0 ? this.#options.clock.now() : Infinity
-    while (this.#threads.size < Math.min(this.#options.width, backlog.size + inRing.size)) this.#start()
+    while (this.#threads.size < Math.min(this.#width, backlog.size + inRing.size)) this.#start()
     if (inRing.size === 0) return
     // Only the oldest threads are woken, so that spare ones stay idle, and end.
     for (let at = 0; at < Math.min(inRing.size, this.#ready.length); at++) this.#ready[at]!.wake()

@@ -100,6 +100,9 @@ export class PoolOffloading implements Offloading {
       })
     return early
   }
+  widen(width: number): boolean {
+    return this.#pool?.widen(width) ?? false
+  }
   async closeResources(withinMs: number): Promise<void> {
     await (await this.#opening)?.closeResources(withinMs)
   }
