@@ -1,5 +1,8 @@
 // `asPlain(value)` in each way that a value can be sent, compared with `structuredClone`.
+import { createHash } from 'node:crypto'
 import { openAsBlob, statSync } from 'node:fs'
+import { PassThrough } from 'node:stream'
+import { StringDecoder } from 'node:string_decoder'
 import { asPlain, moved, type System, thread } from '@troupe/actors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createTestSystem } from '../../../test/harness/system.ts'
@@ -57,7 +60,16 @@ describe.for(Object.entries(SENDERS))('asPlain in %s', ([, send]) => {
   })
   test('refuses what would arrive empty', async () => {
     const cache = new (class Cache extends Map {})()
-    for (const content of [Promise.resolve(), new URL('a:b'), new WeakMap(), cache, [].values(), new Headers()])
+    const ofNode = [createHash('md5'), new PassThrough(), new StringDecoder()]
+    for (const content of [
+      Promise.resolve(),
+      new URL('a:b'),
+      new WeakMap(),
+      cache,
+      [].values(),
+      new Headers(),
+      ...ofNode,
+    ])
       await expect(send(asPlain(new Box(content)))).rejects.toThrow(/\.content is .*cannot read a built-in class/)
   })
 })

@@ -8,10 +8,13 @@ import { nativeKey } from './natives.ts'
 /** The objects that `asPlain` was given. Undefined until its first call, so that other programs pay for no lookups. */
 export const plainMarks: { roots: WeakSet<object> | undefined } = { roots: undefined }
 
+/** The runtime sets `isNodeClass`, as the core cannot load Node's modules. */
+export const plainHooks: { isNodeClass?: (name: string, prototype: object) => boolean } = {}
+
 /**
  * Lets a value be sent although it holds class instances, such as a parser's tree: `return asPlain(parse(text))`. As with
  * `structuredClone`, each instance arrives as a plain object with its own enumerable properties, without its methods
- * and private fields. Classes with a `codec` keep it. Returns the same value, unchanged.
+ * and private fields. Classes with a `codec` keep it, and those of Node.js are refused. Returns the same value, unchanged.
  */
 export function asPlain<T>(value: T): T {
   if (typeof value === 'object' && value !== null) (plainMarks.roots ??= new WeakSet()).add(value)
@@ -56,5 +59,6 @@ function isBuiltIn(prototype: object): boolean {
   if (Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.writable === false) return true
   const Class: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value
   if (typeof Class !== 'function' || Class.name === 'Object' || Class.name === 'Array') return false
+  if (plainHooks.isNodeClass?.(Class.name, prototype) === true) return true
   return /\[native code\]\s*\}$/.test(Function.prototype.toString.call(Class))
 }

@@ -1,0 +1,13 @@
+// Recognizes the classes of Node's own modules, which keep their content under symbols, in private fields or outside
+// the heap. `asPlain` refuses them, as they would arrive empty.
+
+/** The classes of other modules, such as sockets and streams, extend EventEmitter, or are plain data, like fs.Stats. */
+const MODULES = ['events', 'crypto', 'net', 'string_decoder', 'util', 'vm', 'async_hooks']
+
+/** True for the prototype of a class with this name that such a module exports. */
+export function isNodeClass(name: string, prototype: object): boolean {
+  return MODULES.some(module => {
+    const exports = process.getBuiltinModule(`node:${module}`) as Record<string, { prototype?: object } | undefined>
+    return exports[name]?.prototype === prototype
+  })
+}
