@@ -10,7 +10,7 @@ function cartOf(more: object = {}): any {
   const empty = { items: [] as string[], byName: new Map([['all', new Set<string>()]]) }
   return behavior(import.meta, {
     name: 'cart',
-    state: () => ({ ...empty, ...more }),
+    state: (owner?: unknown) => ({ ...empty, ...more, owner }),
     handlers: {
       add: ({ state }, item: string) => [state.items.push(item), state.byName.get('all')!.add(item).size],
       count: ({ state }) => state.items.length,
@@ -19,13 +19,15 @@ function cartOf(more: object = {}): any {
   })
 }
 const passing = wrapper(import.meta, { name: 'passing', state: () => 0, around: (_ctx, call, next) => next(call) })
-const SHARED = [expect.stringMatching(/same object as state\.(inner\.)?items.*structuredClone/)]
+const SHARED = [expect.stringMatching(/same object as state\.items.*structuredClone/)]
 
-function warningsOf(run: (spawn: (what: unknown) => Promise<any>) => Promise<unknown>): Promise<string[]> {
+function warningsOf(
+  run: (spawn: (what: unknown, init?: unknown) => Promise<any>) => Promise<unknown>,
+): Promise<string[]> {
   const play = async (sim: Simulation): Promise<string[]> => {
     const warnings: string[] = []
     sim.on('log', ({ text }) => warnings.push(text))
-    await run(what => sim.spawn(what as any))
+    await run((what, init) => sim.spawn(what as any, init as never))
     await sim.sleep(100)
     return warnings
   }
@@ -47,13 +49,31 @@ const PAIRS: Record<string, (spawn: (what: unknown) => Promise<any>) => Promise<
   plain: (spawn, cart = cartOf()) => Promise.all([spawn(cart), spawn(cart)]),
   wrapped: (spawn, cart = passing(cartOf())) => Promise.all([spawn(cart), spawn(cart)]),
   pool: spawn => spawn(pool(cartOf(), { size: 2 })).then(ref => [ref, ref]),
-  'keys that hold a function': spawn =>
-    spawn(sharded(cartOf({ format: String }), { shards: 1 })).then(carts => [carts.at('a'), carts.at('b')]),
 }
-test.for(Object.entries(PAIRS))('a shared part is reported once it changes: %s', async ([, pair]) => {
+test.for(Object.entries(PAIRS))('other actors get copies too: %s', async ([, pair]) => {
+  const warnings = await warningsOf(async spawn => {
+    const refs = await pair(spawn)
+    expect(await Promise.all(refs.map(ref => ref.ask.add('pear')))).toEqual([
+      [1, 1],
+      [1, 1],
+    ])
+  })
+  expect(warnings).toEqual([])
+})
+
+test('a first state that holds a ref is copied', async () => {
+  await warningsOf(async spawn => {
+    const cart = cartOf()
+    const owner = await spawn(cart)
+    for (let at = 0; at < 40; at++) expect(await (await spawn(cart, owner)).ask.add(`of ${at}`)).toEqual([1, 1])
+  })
+})
+
+test('a shared part of a state that holds a function is reported once it changes', async () => {
   const call = (method: string): Promise<string[]> =>
     warningsOf(async spawn => {
-      for (const ref of await pair(spawn)) await ref.ask[method]('pear')
+      const carts = await spawn(sharded(cartOf({ format: String }), { shards: 1 }))
+      for (const key of 'ab') await carts.at(key).ask[method]('pear')
     })
   expect([await call('count'), await call('add')]).toEqual([[], SHARED])
 })

@@ -1,149 +1,213 @@
-// A state that would act differently after a move, a checkpoint or a commit is reported, and no other is.
-import { behavior, type Ref, type System, thread } from '@troupe/actors'
+// A state acts after a move, a checkpoint, an eviction, a timeout or a wake as it did before, or is refused with its path.
+import { behavior, type Context, node, thread, wrapper } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
-import { simulate, type Simulation } from '@troupe/actors/testing'
-import { replicated } from '@troupe/paxos'
+import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
 
-function warningsOf(run: (sim: Simulation) => Promise<unknown>): Promise<string[]> {
-  return simulate(1, async sim => {
-    const warnings: string[] = []
-    sim.on('log', ({ text }) => warnings.push(text))
-    await run(sim)
-    await sim.sleep(1_000)
-    return warnings
-  })
-}
+type State = Record<string, any>
+const sum = (numbers: number[]): number => numbers.reduce((total, one) => total + one, 0)
 
-type State = Record<string, unknown>
-const holder = (state: () => State, more: object = {}) =>
-  behavior(import.meta, {
-    name: 'holder',
-    state,
-    handlers: {
-      group: ctx => void (ctx.state['groups'] = Object.groupBy([1, 2], String)),
-      knows: (ctx, word: string) => word in (ctx.state['words'] as object),
+const newCart = (rate = 1): State => ({
+  prices: [],
+  words: Object.create(null),
+  get total() {
+    return sum(this['prices']) * rate
+  },
+  stock: {
+    left: 9,
+    get isLow() {
+      return this.left < 8
     },
-    ...more,
-  })
+  },
+})
+const withHidden = (): State => Object.defineProperty({}, 'id', { value: 1 })
 const withGetter = (): State => ({
   get size() {
     return Object.keys(this).length
   },
 })
-const withDictionary = (): State => ({ words: Object.create(null) })
+const FROZEN = Object.freeze({ tags: Object.freeze(['a']) })
 
-const COPIES = {
-  async move(system: System, state: () => State, more?: object) {
-    const ref = await system.spawn(holder(state, more), undefined, { on: thread(1) })
-    await ref.ask.group()
-    await ref.move(thread(2))
-  },
-  async checkpoint(system: System, state: () => State, more?: object) {
-    const ref = await system.spawn(holder(state, { ...more, checkpoint: 'turn' }), undefined, { on: thread(1) })
-    await ref.ask.group()
-  },
-  async commit(system: System, state: () => State, more?: object) {
-    const group = await system.spawn(sharded(persistent(holder(state, more))))
-    for (const key of 'abc') await group.at(key).ask.group()
-  },
+const CHANGES: Record<string, (state: State, ctx: Context<State>) => unknown> = {
+  hidden: state => (state['rows'] = [{}, withHidden()]),
+  symbol: state => (state['row'] = { [Symbol('id')]: 1 }),
+  getter: state => (state['more'] = withGetter()),
+  'getter in a Map': state => (state['more'] = new Map([[1, withGetter()]])),
+  groups: state => (state['groups'] = [Object.groupBy([1, 2], String)]),
+  options: (state, ctx) => (state['ref'] = ctx.self.with({ deadline: 123 })),
+  twice: state => (state['players'] = [{}, (state['current'] = { cards: [] })]),
+  'twice in one object': state => (state['first'] = state['second'] = []),
+  'twice, frozen on top': state => (state['pair'] = Array(2).fill(Object.freeze({ cards: [] }))),
+  spread: (state, ctx) => (ctx.state = { ...state }),
+  'ordinary dictionary': state => (state['words'] = { ...state['words'] }),
+  values: (state, ctx) => (state['all'] = [FROZEN, new Date(0), ctx.self].flatMap(one => [one, one])),
 }
 
-describe.for(Object.entries(COPIES))('a %s', ([, copy]) => {
-  test.for([
-    ['the getter state.size becomes a fixed value', withGetter],
-    ['state.words has no prototype', withDictionary],
-    ['loses its hidden property Symbol(id)', () => ({ [Symbol('id')]: 1 })],
-    ['loses its hidden property id', () => Object.defineProperty({}, 'id', { value: 1 })],
-  ] as const)('warns once: %s', async ([text, state]) => {
-    expect(await warningsOf(sim => copy(sim, state))).toEqual([expect.stringContaining(text)])
+const cartWith = (more: object = {}): any =>
+  behavior(import.meta, {
+    name: 'cart',
+    state: newCart,
+    handlers: {
+      add({ state }, price: number) {
+        state['prices'].push(price)
+        state['stock'].left--
+        return [state['total'], state['stock'].isLow, 'constructor' in state['words']]
+      },
+      change: (ctx, name: string) => void CHANGES[name]!(ctx.state, ctx as never),
+      kept: ({ state }) => ['constructor' in state['groups'][0], state['ref'].limits?.deadline],
+      hang: () => new Promise(() => {}),
+      fields: ({ state }) => Object.keys(state),
+    },
+    ...more,
   })
-  test('does not warn of plain data, or of a state that restore rebuilds', async () => {
-    expect(await warningsOf(sim => copy(sim, () => ({ at: new Date(0), all: new Map([[1, {}]]) })))).toEqual([])
-    expect(await warningsOf(sim => copy(sim, withGetter, { snapshot: () => 0, restore: withGetter }))).toEqual([])
-  })
+const passing = wrapper(import.meta, { name: 'passing', state: () => 0, around: (_ctx, call, next) => next(call) })
+
+/** Returns an actor whose rate is 2, and a function that makes it go on with a copy of its state. */
+type Host = (sim: Simulation, cart: (more?: object) => any) => Promise<[ref: any, copy: () => Promise<unknown>]>
+
+const move: Host = async (sim, cart) => {
+  const ref: any = await sim.spawn(cart(), 2 as never, { on: thread(1) })
+  let at = 1
+  return [ref, () => ref.move(thread((at = 3 - at)))]
+}
+const checkpoint: Host = async (sim, cart) => [
+  await sim.spawn(cart({ name: 'saved', checkpoint: 'turn' }), 2 as never, { on: thread(1) }),
+  async () => (sim.loseThread(1), sim.sleep(5_000)),
+]
+const eviction: Host = async (sim, cart) => {
+  const group: any = await sim.spawn(sharded(cart({ checkpoint: 'turn' }), { idle: 100, init: 2 } as never))
+  return [group.at('a'), () => sim.sleep(10_000)]
+}
+const wake: Host = async (sim, cart) => {
+  const group: any = await sim.spawn(sharded(persistent(cart()), { init: 2 } as never))
+  return [group.at('a'), () => group.at('a').stop()]
+}
+const timeout: Host = async (sim, cart) => {
+  const ref: any = await sim.spawn(cart(), 2 as never)
+  sim.on('fault', () => {})
+  return [ref, async () => (ref.tell.hang(), sim.sleep(60_000))]
+}
+const play = (run: (sim: Simulation) => Promise<void>): Promise<void> => simulate(1, run, { threads: 2 })
+
+describe.for(Object.entries({ move, checkpoint, eviction, timeout, wake }))('%s', ([, host]) => {
+  test.for(Object.entries({ plain: cartWith, wrapped: (more?: object) => passing(cartWith(more)) }))(
+    'keeps the getters and dictionaries of state(): %s',
+    ([, cart]) =>
+      play(async sim => {
+        const [ref, copy] = await host(sim, cart)
+        expect(await ref.ask.add(10)).toEqual([20, false, false])
+        for (const total of [30, 40]) {
+          await copy()
+          expect(await ref.ask.add(5)).toEqual([total, true, false])
+        }
+      }),
+  )
 })
 
-test('the first state of a key or a replica keeps its dictionary without a prototype', async () => {
-  await simulate(1, async sim => {
-    const words = holder(withDictionary)
-    expect(await (await sim.spawn(sharded(words))).at('a').ask.knows('constructor')).toBe(false)
-    expect(await (await sim.spawn(replicated(words, { durable: false }))).ask.knows('constructor')).toBe(false)
-  })
-})
-
-const game = behavior(import.meta, {
-  name: 'game',
-  state: () => ({ round: 0, players: [{ cards: [1] }], current: { cards: [0] } }),
-  handlers: {
-    choose: ({ state }) => void (state.current = state.players[0]!),
-    draw: ({ state }) => state.current.cards.push(2),
-    next: ({ state }) => state.round++,
-    retire: ({ state }) => state.players.pop()!.cards.pop(),
-  },
-})
-
-test.for([
-  ['draw', [expect.stringContaining('state.current.cards is also in another place')]],
-  ['next', []],
-  ['retire', []],
-] as const)('an object that is stored twice is reported only if it changes in both places: %s', async ([call, all]) => {
-  const warnings = await warningsOf(async sim => {
-    const { ask } = (await sim.spawn(sharded(persistent(game)))).at('a')
-    for (const method of ['choose', 'next', call] as const) await ask[method]()
-  })
-  expect(warnings).toEqual(all)
-})
-
-test.for([
-  [{ deadline: 60_000 }, [expect.stringContaining('a ref in state loses the options of with()')]],
-  [{}, []],
-] as const)('a stored ref is reported if it has options: %o', async ([options, all]) => {
-  const keeper = behavior(import.meta, {
-    name: 'keeper',
-    state: () => ({ ref: undefined as unknown }),
-    handlers: { keep: ctx => void (ctx.state.ref = ctx.self.with(options)) },
-  })
-  expect(await warningsOf(async sim => (await sim.spawn(sharded(persistent(keeper)))).at('a').ask.keep())).toEqual(all)
-})
-
-test.for([
-  [{ deadline: 1 }, 100, [expect.stringContaining('loses the options of with()')]],
-  [{ deadline: 1 }, 1e7, []],
-  [{}, 100, []],
-] as const)(
-  'a ref with the options %o is reported only if its key is evicted: idle %i',
-  async ([options, idle, all]) => {
-    const keeper = behavior(import.meta, {
-      name: 'keeper',
-      checkpoint: 'turn',
-      state: () => ({ ref: undefined as unknown }),
-      handlers: { keep: ctx => void (ctx.state.ref = ctx.self.with(options)) },
-    })
-    const warnings = await warningsOf(async sim => {
-      await (await sim.spawn(sharded(keeper, { idle }))).at('a').ask.keep()
-      await sim.sleep(10_000)
-    })
-    expect(warnings).toEqual(all)
-  },
+test.for(Object.entries({ move, checkpoint, eviction, timeout }))(
+  "%s keeps a handler's dictionaries and the options of refs",
+  ([, host]) =>
+    play(async sim => {
+      const [ref, copy] = await host(sim, cartWith)
+      for (const change of ['groups', 'options']) await ref.ask.change(change)
+      await copy()
+      expect(await ref.ask.kept()).toEqual([false, 123])
+    }),
 )
 
-const SLOTS_PER_SNAPSHOT = 10_000
+const traveller = cartWith({ name: 'traveller' })
+
+test('a key that leaves with its node keeps its getters and dictionaries', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const groups: any[] = []
+      for (const name of cluster.names) groups.push(await cluster.system(name).spawn(sharded(traveller)))
+      const single: any = await cluster.system('a').spawn(traveller, undefined as never, { on: node('b') })
+      const refs = [single, ...Array.from('abcdefgh', key => groups[0].at(key))]
+      for (const ref of refs) await ref.ask.add(10)
+      expect(await cluster.leave('b')).toMatchObject({ left: [] })
+      for (const ref of refs) expect(await ref.ask.add(5)).toEqual([15, true, false])
+    },
+    { nodes: 2 },
+  ))
+
+const LOSSES = [
+  ['hidden', 'state.rows[1].id is a hidden property'],
+  ['symbol', 'state.row[Symbol(id)] is a hidden property'],
+  ['getter', 'state.more.size is a getter or setter that state() does not define'],
+  ['getter in a Map', 'state.more[…].size is a getter inside'],
+] as const
+
+test.for(LOSSES)('a move refuses what it would lose, and a checkpoint makes it a fault: %s', ([change, text]) =>
+  play(async sim => {
+    const faults: string[] = []
+    sim.on('fault', ({ error }) => faults.push(String(error)))
+    const [ref, copy] = await move(sim, cartWith)
+    await ref.ask.change(change)
+    await expect(copy()).rejects.toMatchObject({ why: 'state', message: expect.stringContaining(text) })
+    expect(await ref.ask.add(1)).toEqual([2, false, false])
+    ;(await checkpoint(sim, cartWith))[0].tell.change(change)
+    await sim.sleep(100)
+    expect(faults).toEqual([expect.stringContaining(text)])
+  }),
+)
 
 test.for([
-  ['a ref with options', (self: Ref<unknown>) => ({ ref: self.with({ deadline: 1 }) }), /loses the options of with/],
-  ['a getter', withGetter, /the getter state.kept.size becomes a fixed value/],
-  ['a plain ref', (self: Ref<unknown>) => ({ ref: self }), /^$/],
-] as const)('the snapshot of a replica warns only of what it loses: %s', async ([, make, warning]) => {
-  const keeper = behavior(import.meta, {
-    name: 'keeper',
-    state: (): State => withDictionary(),
-    handlers: { keep: ctx => void (ctx.state['kept'] = make(ctx.self as Ref<unknown>)) },
-  })
-  const warnings = await warningsOf(async sim => {
-    const { ask } = await sim.spawn(replicated(keeper, { durable: false }))
-    for (let slot = 0; slot <= SLOTS_PER_SNAPSHOT; slot++) await ask.keep()
-  })
-  expect(warnings.join()).toMatch(warning)
-})
+  ...LOSSES,
+  ['groups', 'state.groups[0] is an object without a prototype'],
+  ['options', 'state.ref is a ref with the options of with()'],
+  ['twice', 'state.players[1] is the same object as state.current'],
+  ['twice in one object', 'state.first is the same object as state.second'],
+  ['twice, frozen on top', 'state.pair[1] is the same object as state.pair[0]'],
+  ['spread', 'state.total is no longer the getter'],
+  ['ordinary dictionary', 'state.words is an ordinary object'],
+] as const)('a persistent turn fails, and is rolled back, if a wake would read differently: %s', ([change, text]) =>
+  play(async sim => {
+    sim.on('fault', () => {})
+    const [ref] = await wake(sim, cartWith)
+    await expect(ref.ask.change(change)).rejects.toThrow(text)
+    expect(await ref.ask.fields()).toEqual(Object.keys(newCart()))
+    expect(await ref.ask.add(1)).toEqual([2, false, false])
+  }),
+)
+
+test('dates, refs and frozen objects can be stored twice', () =>
+  play(async sim => (await wake(sim, cartWith))[0].ask.change('values')))
+
+function withClosure(): State {
+  const items: string[] = []
+  return {
+    items,
+    get size() {
+      return items.length
+    },
+  }
+}
+test.for([
+  [withClosure, "state.size is a getter that does not read the state through 'this'"],
+  [withHidden, 'state.id is a hidden property'],
+] as const)('a first state that cannot be copied is refused, unless restore rebuilds it: %o', ([state, text]) =>
+  play(async sim => {
+    sim.on('fault', () => {})
+    await expect(checkpoint(sim, more => cartWith({ ...more, state }))).rejects.toThrow(text)
+    await expect((await wake(sim, () => cartWith({ state })))[0].ask.fields()).rejects.toThrow(text)
+    await (await move(sim, () => cartWith({ name: 'rebuilt', state, snapshot: () => 0, restore: state })))[1]()
+  }),
+)
+
+test('a flat state keeps its getter through checkpoints', () =>
+  play(async sim => {
+    const state = (): State => ({
+      count: 0,
+      get twice() {
+        return 2 * this['count']
+      },
+    })
+    const handlers = { next: ({ state }: Context<State>) => (state['count']++, state['twice']) }
+    const [ref, copy] = await checkpoint(sim, more => cartWith({ ...more, state, handlers }))
+    for (let turn = 0; turn < 10; turn++) await ref.ask.next()
+    await copy()
+    expect(await ref.ask.next()).toBe(22)
+  }))

@@ -100,12 +100,6 @@ describe.each(Object.keys(HOSTS))('%s', host => {
     name => name !== EVICTION || !['pool', 'sharded'].includes(host),
   )
   test.each(disturbances)('its values work after %s', async name => {
-    const wanted = await expected()
-    const losesOptions = name === EVICTION && host.endsWith('checkpoints')
-    const reported = {
-      'spawn: refs with options': expect.stringContaining('only a user'),
-      problems: [expect.stringContaining('loses the options of with()')],
-    }
-    expect(await play(host, name)).toEqual({ ...wanted, ...(losesOptions && reported) })
+    expect(await play(host, name)).toEqual(await expected())
   })
 })

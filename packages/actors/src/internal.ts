@@ -48,6 +48,7 @@ export {
   openTurnOf,
   refreshLiveAnswers,
 } from './hosting/keys/local-actor.ts'
+export { type StateShape, withShape } from './core/actors/state-shape.ts'
 export { ownGroup } from './hosting/keys/own-group.ts'
 export { servesKey } from './hosting/keys/served-key.ts'
 export { isPersistent, sinceStateLoss } from './hosting/keys/state-loss.ts'
@@ -57,6 +58,7 @@ export {
   isWorking,
   PASSIVATE_IF_IDLE,
   setServedElsewhere,
+  shapeOfOwnState,
   stopAsIdle,
   stopIfIdle,
   stopIfRenewable,

@@ -282,6 +282,28 @@ describe.each([1, 3])('with %i replicas', replicas => {
     }
   })
 
+  test('getters and the options of refs survive a restart', () => {
+    const state = () => ({
+      amounts: [] as number[],
+      self: undefined as { limits?: { deadline: number } } | undefined,
+      get count() {
+        return this.amounts.length
+      },
+    })
+    const deposit = (ctx: Context<ReturnType<typeof state>>, amount: number): unknown[] => {
+      ctx.state.amounts.push(amount)
+      ctx.state.self ??= ctx.self.with({ deadline: 123 }) as never
+      return [ctx.state.count, ctx.state.self.limits?.deadline]
+    }
+    const code = bank({ deposit }, { state })
+    const group = opened(replicas, code)
+    for (const count of [1, 2, 3]) {
+      expect(group.ask('deposit', 5)).toEqual([count, 123])
+      group.close()
+      reopen(group, code)
+    }
+  })
+
   test('log time includes the time for which the group was down', () => {
     const clocked = bank({ time: (ctx: Ctx) => ctx.now() })
     const group = opened(replicas, clocked)

@@ -4,6 +4,8 @@
 // Invariant: only core/supervision/idle.ts defines what counts as work.
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
+import type { StateShape } from '../core/actors/state-shape.ts'
+import { shapeOfState } from '../core/turns/state-copy.ts'
 import type { Context } from '../core/context/context.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { hasOnlyStartedWork, hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
@@ -78,10 +80,13 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
 
 /** Like `ctx.stop()`, for an idle actor. It warns of the watches and children that a message has asked for. */
 export function stopAsIdle(ctx: Sends): void {
-  const { core, cell } = receiver(ctx)
-  warnOfDropped(cell!, WAS_IDLE)
-  if (cell!.loaded!.behavior.checkpoint !== undefined) core.stateChecks.copies.checkEvicted(cell!)
+  warnOfDropped(receiver(ctx).cell!, WAS_IDLE)
   ;(ctx as unknown as Context).stop()
+}
+
+/** Returns what a message would lose of the calling actor's state. Send both in one value, and use `withShape` on that. */
+export function shapeOfOwnState(ctx: Sends): StateShape | undefined {
+  return shapeOfState(receiver(ctx).cell!)
 }
 
 /**

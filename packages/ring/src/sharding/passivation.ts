@@ -8,7 +8,7 @@
 // - Only behaviors with a `checkpoint` keep their state: they declare that it can be plain data and is worth keeping.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
 import { composed, declareTraits } from '@troupe/actors/hosting'
-import { isWorking, stateOfParent, stopAsIdle } from '@troupe/actors/internal'
+import { isWorking, shapeOfOwnState, stateOfParent, stopAsIdle, withShape } from '@troupe/actors/internal'
 import { definitionOf } from './definition.ts'
 import type { KeptState, ShardKeys } from './saved-keys.ts'
 
@@ -63,17 +63,19 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
     return {
       state: ({ init, kept }: PassivatableInit) => {
         if (kept === undefined) return state(init)
-        return restore === undefined ? kept.state : restore(kept.state)
+        const build = (): unknown => (restore === undefined ? kept.state : restore(kept.state))
+        return withShape(kept.shape, build, () => state(init))
       },
       handlers: {
         ...handlers,
         [PASSIVATE](ctx: Context) {
           if (isWorking(ctx)) return undefined
-          const state = toPlain(ctx.state)
+          const shape = shapeOfOwnState(ctx)
+          const kept: KeptState = { state: toPlain(ctx.state), ...(shape && { shape }) }
           // the actor's checkpoint ends before its shard gets this reply
-          ;(stateOfParent(ctx) as ShardKeys | undefined)?.save?.(ctx.key!, { state })
+          ;(stateOfParent(ctx) as ShardKeys | undefined)?.save?.(ctx.key!, kept)
           stopAsIdle(ctx)
-          return { state }
+          return kept
         },
         [READ_STATE]: (ctx: Context) => toPlain(ctx.state),
       },

@@ -1,7 +1,7 @@
 // Keeps the options of `ref.with` in an actor's state through a move, an upgrade or a checkpoint.
 //
 // Invariants:
-// - A ref in a message or in the store has no options, as they are its holder's own.
+// - A ref in a message has no options, as they are its holder's own. A persistent state refuses one that has.
 // - A signal stays behind, since it belongs to its thread.
 import { ownSerializer, type Serializer } from '../values/sendable.ts'
 import type { ActorRef, AskLimits } from './ref.ts'

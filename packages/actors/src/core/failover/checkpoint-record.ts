@@ -11,6 +11,7 @@
 // - Writing a record does not transfer the channel ends in it, since the record may never be read.
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
+import { hasOnlyFields } from '../actors/state-survey.ts'
 import { packState, type RefuseMove, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
 import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -18,7 +19,6 @@ import type { Checkpoint } from '../turns/checkpoint.ts'
 import { FLAT, PACKED } from '../frames/frame.ts'
 import { type Borrowed, type Pins, SHARES } from '../platform.ts'
 import type { LiveRoute } from '../moving/live-route.ts'
-import { threadOf } from '../moving/thread.ts'
 import type { FailoverThread } from './thread.ts'
 import { free, release } from '../buffers.ts'
 
@@ -120,8 +120,6 @@ export class RecordWriter {
 
   /** Writes a state record. Throws the error that `refuse` creates if the state cannot be serialized. */
   state(cell: Cell, packing: Checkpoint, refuse: RefuseMove): number {
-    // The check may send a warning, which would make `entries` forget the channel ends in the state.
-    if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     const { entries } = this.#core.channels
     entries.begin()
     try {
@@ -132,13 +130,12 @@ export class RecordWriter {
   }
   #writeState(cell: Cell, packing: Checkpoint, refuse: RefuseMove): number {
     const { extra, state, loaded, core } = cell
-    const flat =
-      typeof state === 'object' && state !== null && loaded!.behavior.snapshot === undefined
-        ? core.platform.codec.writeFlat(state, this.bytes, HEAD_BYTES)
-        : -1
-    const end = flat < 0 ? this.#copy(HEAD_BYTES, packState(cell, refuse, borrowState)) : flat
+    const isObject = typeof state === 'object' && state !== null && loaded!.behavior.snapshot === undefined
+    const flatEnd = isObject ? core.platform.codec.writeFlat(state, this.bytes, HEAD_BYTES) : -1
+    const isFlat = flatEnd >= 0 && hasOnlyFields(state as object)
+    const end = isFlat ? flatEnd : this.#copy(HEAD_BYTES, packState(cell, refuse, borrowState))
     this.#repack(cell, packing)
-    this.#writeHeader(epochOf(cell), extra!.endedIncarnations, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
+    this.#writeHeader(epochOf(cell), extra!.endedIncarnations, isFlat ? FLAT : PACKED, end - HEAD_BYTES)
     const { runtimeState } = packing
     if (runtimeState.length === 0) return end
     this.#reserve(end + runtimeState.length)

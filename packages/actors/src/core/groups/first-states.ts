@@ -1,9 +1,11 @@
 // Finds the objects that the first states of several actors share, as with `state: () => ({ ...EMPTY })`.
 //
 // Invariants:
-// - A key or a replica whose first state is plain data gets a copy of it, as it would with any move.
-// - Any other state stays as it is, as it may hold a module's object on purpose. A change to a shared part is logged.
+// - An actor whose first state is plain data gets a copy of it, as it would with any move.
+// - Any other state stays as it is, as its functions and instances may hold its parts. A change to a shared part is logged.
 // - The first states of a behavior are checked, and later ones are sampled. So a spawn costs a decrement.
+import { KeyedRefs } from '../actors/keyed-ref.ts'
+import { ActorRef } from '../actors/ref.ts'
 import type { Handler } from '../behaviors/definition.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import { traitsOf } from '../behaviors/traits.ts'
@@ -20,8 +22,6 @@ const CALLS_PER_VALUE = 16
 
 /** Each object as its first actor got it. Simulated threads share their objects, so they share this, too. */
 const firstSeen = new WeakMap<object, { readonly actor: string; readonly part: StatePart }>()
-/** True if a check has seen this object in a first state. */
-export const isFromFirstState = (object: object): boolean => firstSeen.has(object)
 
 interface Findings {
   checks: number
@@ -46,10 +46,10 @@ export class FirstStates {
     if (traitsOf(loaded.protocol)?.internal === true) return
     const findings = this.#findings.get(loaded) ?? { checks: 0, needsCopies: false, watched: undefined }
     this.#findings.set(loaded, findings)
-    const { parts, isPlain } = partsOf(cell.state)
+    const { parts, isPlain } = partsOf(cell.state, object => isOwnRef(object, cell))
     const shared = sharedAmong(parts, cell.extra?.as?.id ?? cell.address.id)
     const isReported = this.#reportChange(cell, shared)
-    if (isPlain && (Boolean(cell.extra?.as?.key) || cell.extra?.recorded !== undefined)) {
+    if (isPlain) {
       cell.state = this.#core.copyFor(cell.state, cell)
       findings.needsCopies ||= shared.length > 0
     } else if (shared.length > 0 && !isReported) {
@@ -88,6 +88,12 @@ export class FirstStates {
     this.#core.stateChecks.warnOnce(cell, `${problem}, so they may see each other's data. ${advice}`)
     return true
   }
+}
+
+/** True for a ref that the actor has got with its init. */
+function isOwnRef(object: object, cell: Cell): boolean {
+  if (object instanceof KeyedRefs) return object.group.core === cell.core
+  return object instanceof ActorRef && object.owner === cell && object.limits === undefined
 }
 
 /** Records the parts that are new. Returns those that another actor got first, as they were then. */

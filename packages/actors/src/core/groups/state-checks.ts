@@ -5,14 +5,14 @@
 // - A check only logs, once in each process. It changes no state, fails no turn, and delays no reply.
 // - Outside simulations, checks of readonly handlers are sampled, so that their cost does not grow with the state.
 import { identify } from '../actors/keys.ts'
-import { type BehaviorValue, type Handler, persistence, plainOf, stateOf } from '../behaviors/definition.ts'
+import { type BehaviorValue, type Handler, persistence, plainOf } from '../behaviors/definition.ts'
 import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Context } from '../context/context.ts'
+import { newStateOf } from '../turns/state-copy.ts'
 import { scopeOwner } from '../turns/scope-owner.ts'
 import type { Cell } from '../turns/cell.ts'
 import { fieldsOf, formatPath, missingFields } from '../values/fields.ts'
-import { StateCopies } from './state-copies.ts'
 import type { GroupThread } from './thread.ts'
 import { ValueHasher } from '../actors/value-hash.ts'
 
@@ -31,7 +31,6 @@ class BoundedHasher extends ValueHasher {
 }
 
 export class StateChecks {
-  readonly copies: StateCopies
   readonly #core: GroupThread
   readonly #warnings = new Set<string>()
   /** The names of the behaviors whose fields have been compared. */
@@ -39,7 +38,6 @@ export class StateChecks {
 
   constructor(core: GroupThread) {
     this.#core = core
-    this.copies = new StateCopies(core)
   }
 
   warnOnce(cell: Cell, text: string): void {
@@ -65,10 +63,9 @@ export class StateChecks {
     if (behavior.restore !== undefined || this.#compared.has(behavior.name)) return
     this.#compared.add(behavior.name)
     if (traitsOf(protocol)?.internal === true) return
-    const copy = <T>(value: T): T => this.#core.copyFor(value, cell) as T
     let fresh: unknown
     try {
-      fresh = stateOf(behavior, copy, copy(cell.init), undefined)
+      fresh = newStateOf(cell)()
     } catch {
       return // A replica's snapshot does not have the init that `state()` needs.
     }

@@ -71,7 +71,7 @@ export class CarriedKeys {
     this.#loaded = loaded
   }
   /** Serializes and suspends the shard's quiet keys. Throws if one of them cannot move. */
-  board(): CarriedKeysWire | undefined {
+  board(to: number): CarriedKeysWire | undefined {
     const [core, loaded] = [threadOf(this.#shard), this.#loaded]
     const seal = (plain: unknown): Sealed => sealedBy(core, plain)
     const [keys, states]: [string[], Sealed[]] = [[], []]
@@ -79,10 +79,9 @@ export class CarriedKeys {
     carriedBy.set(this.#shard, this.cells)
     for (const cell of this.#shard.extra!.children()) {
       if (cell.loaded !== loaded || !mayBoard(cell)) continue
-      const state = whilePacking(cell, 'move', () => plainState(cell, moveFailure, seal))
+      const state = whilePacking(cell, 'move', () => plainState(cell, moveFailure, seal, to))
       if (state.bytes.length > core.limits.snapshot)
         throw moveFailure(cell.address, 'too-large', 'its state is too large')
-      if (--loaded.copiesUntilCheck < 0) core.stateChecks.copies.check(cell)
       keys.push(cell.extra!.as!.key)
       states.push(state)
       this.cells.add(cell)

@@ -28,8 +28,9 @@ import { queueEnd } from '../turns/queues/end-notices.ts'
 import { pipesOf } from '../turns/work/pipes.ts'
 import { type Packed, SHARES } from '../platform.ts'
 import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
-import { stateFrom, UpgradeRefused } from '../behaviors/registry.ts'
+import { UpgradeRefused } from '../behaviors/registry.ts'
 import { takeDormant, whilePacking } from '../turns/work/kept-work.ts'
+import { adoptState } from '../turns/state-copy.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 import { restoreStandingWork, type StandingWorkData } from '../supervision/standing-work.ts'
 import { BARE_KEY_ITEMS } from '../frames/move-frame.ts'
@@ -126,10 +127,10 @@ function populateCell(
   if (areRelativesAtSource) withRelativesAtSource.add(cell)
   cell.loaded = loaded
   cell.parent = parent?.address // set before the state is decoded, as only a child tracks the deferred replies in it
+  cell.init = init
   restoreState(cell, sourceProtocol, cell.core.platform.codec.decode(state.bytes, state.start, state.end, cell))
   cell.pinned = pinned
   cell.turns = turns! | 0
-  cell.init = init
   const more = cell.ensureExtra()
   more.endedIncarnations = incarnations!
   more.timerCount = timersMade!
@@ -157,7 +158,7 @@ const byId = (refs: ActorRef[]): Map<ActorId, Address> => new Map(refs.map(({ id
  */
 function restoreState(cell: Cell, sourceProtocol: Protocol, plain: unknown): void {
   try {
-    cell.state = stateFrom(cell.loaded!, sourceProtocol, plain)
+    adoptState(cell, sourceProtocol, plain)
   } catch (error) {
     if (!(error instanceof UpgradeRefused)) throw error
     throw moveFailure(cell.address, 'upgrade', error.message, error.cause)
@@ -198,7 +199,6 @@ export function upgradeInPlace(cell: Cell): TroupeError | undefined {
   const { core, loaded, state } = cell
   try {
     const { bytes, start, end } = whilePacking(cell, 'move', () => packState(cell, moveFailure))
-    if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     const plain = core.platform.codec.decode(bytes, start, end, cell)
     cell.loaded = core.behaviors.load(core.upgrades.newest(loaded!.behavior))
     restoreState(cell, loaded!.protocol, plain)

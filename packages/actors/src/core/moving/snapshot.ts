@@ -9,7 +9,9 @@ import { nameWithKey } from '../actors/display-names.ts'
 import { identify } from '../actors/keys.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
-import { type BehaviorValue, INNER, OWN, type Source, source, wraps } from '../behaviors/definition.ts'
+import { ShapedState } from '../actors/state-shape.ts'
+import { copiedParts } from '../actors/state-survey.ts'
+import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { MoveRequest } from '../turns/extra.ts'
 import { MoveFailed, NotSendable, type TroupeError, messageOf } from '../errors.ts'
@@ -25,6 +27,8 @@ import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { Moment } from '../values/local-numbers.ts'
 import { METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import { refShortener, type ShortRef } from './ref-lists.ts'
+import { supports } from '../peers/release.ts'
+import { shapeOfState } from '../turns/state-copy.ts'
 import { threadOf } from './thread.ts'
 import { standingWorkOf } from '../supervision/standing-work.ts'
 import type { CarriedKeys, CarriedKeysWire } from './carried-keys.ts'
@@ -101,14 +105,13 @@ export function pack(
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    const keys = carried?.board()
+    const keys = carried?.board(to)
     const snapshot = whilePacking(cell, 'move', () => {
       const rest = metadataOf(cell, to, isLastResort, header, carried?.cells)
       if (keys !== undefined) rest[CARRIED] = keys
       return packed(cell, to, rest)
     })
     if (isAutomatic) refuseLoss(cell)
-    else if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     return snapshot
   } catch (error) {
     entries.undo() // the move has failed, so take back the ends of Go-style channels that were serialized
@@ -122,23 +125,12 @@ function refuseLoss({ core, address, loaded, state }: Cell): void {
   const hint = 'keep plain data there, give snapshot and restore, or pin the actor'
   throw moveFailure(address, 'state', `its state holds ${loss}, which a copy would not keep; ${hint}`)
 }
-/**
- * Returns the parts of the state that are copied as they are. A behavior with `snapshot` or `restore` serializes its
- * own state, but not the state of the wrappers around it.
- */
-function copiedParts(behavior: BehaviorValue, state: unknown): unknown[] {
-  if (behavior.snapshot === undefined && behavior.restore === undefined) return [state]
-  const inner = behavior[wraps]?.inner
-  if (inner === undefined) return []
-  const layers = state as Record<string, unknown>
-  return [layers[OWN], ...copiedParts(inner, layers[INNER])]
-}
 function packed(cell: Cell, to: number, rest: readonly unknown[]): PackedActor {
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
   const write = to < FIRST_REMOTE_THREAD ? packPlain : packForRemoteNode
   const sealed = rest.length === BARE_KEY_ITEMS || rest.every(isPlain) ? undefined : viewOf(write(rest, cell))
-  const state = packState(cell, moveFailure, write)
+  const state = packState(cell, moveFailure, write, to)
   const bytes = state.end - state.start + (sealed?.length ?? 0)
   if (to < FIRST_REMOTE_THREAD || bytes <= MAX_REMOTE_FRAME_BYTES) return { rest, sealed, state }
   throw moveFailure(
@@ -246,9 +238,9 @@ export const FEED = '~feed'
 export type RefuseMove = (address: Address, why: 'state' | 'too-large', text: string, cause?: unknown) => TroupeError
 
 /** Returns the state as msgpack, in bytes that the caller owns unless `write` borrows them. Throws the error that `refuse` builds. */
-export function packState(cell: Cell, refuse: RefuseMove, write = packPlain): Packed {
+export function packState(cell: Cell, refuse: RefuseMove, write = packPlain, to?: number): Packed {
   const { core, address } = cell
-  const packed = plainState(cell, refuse, write)
+  const packed = plainState(cell, refuse, write, to)
   const bytes = packed.end - packed.start
   const maxBytes = core.limits.snapshot
   // A host with a handover has the states of many actors, and moves only within its process.
@@ -262,15 +254,25 @@ export function packState(cell: Cell, refuse: RefuseMove, write = packPlain): Pa
 const packPlain = (plain: unknown, { core }: Cell): Packed => core.platform.codec.pack(plain, true)
 const packForRemoteNode = (plain: unknown, { core }: Cell): Packed => core.platform.codec.packWire(plain)
 
-/** Converts the state to plain data with the behavior's `snapshot`, if any, and returns the result of `use` on it. */
-export function plainState<T>(cell: Cell, refuse: RefuseMove, use: (plain: unknown, cell: Cell) => T): T {
+/**
+ * Converts the state to plain data with the behavior's `snapshot`, if any, and returns the result of `use` on it.
+ * `to` is the thread that will read it, if that may be on another node.
+ */
+export function plainState<T>(cell: Cell, refuse: RefuseMove, use: (plain: unknown, cell: Cell) => T, to = 0): T {
   const { address, state, loaded } = cell
   const { snapshot } = loaded!.behavior
+  let isShaped = false
   try {
-    return whilePacking(cell, 'checkpoint', () => use(snapshot === undefined ? state : snapshot(state), cell))
+    const shape = shapeOfState(cell)
+    isShaped = shape !== undefined && supports(threadOf(cell).nodes.releaseOf(to), 'shapedStates')
+    return whilePacking(cell, 'checkpoint', () => {
+      const plain = snapshot === undefined ? state : snapshot(state)
+      return use(isShaped ? new ShapedState(plain, shape!) : plain, cell)
+    })
   } catch (error) {
     if (!(error instanceof NotSendable)) throw refuse(address, 'state', `snapshot threw: ${messageOf(error)}`, error)
-    const { path, what } = error
+    const { what } = error
+    const path = isShaped ? error.path.slice('[0]'.length) : error.path // a ShapedState is packed as a list
     const hint =
       snapshot === undefined ? 'keep plain data there, or give snapshot and restore' : 'snapshot gives plain data'
     throw refuse(address, 'state', `state${path} is ${what}, which cannot travel; ${hint}`, error)

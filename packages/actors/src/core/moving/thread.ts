@@ -21,8 +21,6 @@ export interface MovingThread extends SupervisionThread {
   readonly stateChecks: SupervisionThread['stateChecks'] & {
     /** Warns if a state that other code may have written lacks a field of this code's `state()`. */
     compareFields(cell: Cell): void
-    /** `check` warns if a copy of the actor's state would act differently. */
-    readonly copies: { check(cell: Cell): unknown }
   }
   /**
    * `left`: an actor has moved to another thread. `arrived`: an actor has moved here, but frames do not yet go directly

@@ -6,9 +6,10 @@
 // - The locks of that `ctx` end with it, also those in the state: the handler may be using them.
 // - An actor whose state cannot be copied restarts. Its `stopping` hook runs once in either case.
 import { inMessage } from '../actors/display-names.ts'
-import { stateFrom } from '../behaviors/registry.ts'
+import { ShapedState } from '../actors/state-shape.ts'
 import { type TroupeError, TurnExpired } from '../errors.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
+import { adoptState, shapeOfState } from '../turns/state-copy.ts'
 import { setStatus } from '../turns/status.ts'
 import type { Turn } from '../turns/turn.ts'
 import { endContext, hook, revoke } from '../turns/turns.ts'
@@ -55,8 +56,12 @@ function tryCopyState(cell: Cell): boolean {
   const { core, loaded, state } = cell
   const { snapshot } = loaded!.behavior
   try {
-    const plain = whilePacking(cell, 'checkpoint', () => core.copyFor(snapshot ? snapshot(state) : state, cell))
-    cell.state = stateFrom(loaded!, loaded!.protocol, plain)
+    const shape = shapeOfState(cell)
+    const copy = whilePacking(cell, 'checkpoint', () => {
+      const plain = snapshot ? snapshot(state) : state
+      return core.copyFor(shape ? new ShapedState(plain, shape) : plain, cell)
+    })
+    adoptState(cell, loaded!.protocol, copy)
     return true
   } catch {
     return false

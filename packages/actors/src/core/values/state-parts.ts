@@ -16,8 +16,14 @@ export interface StatePart {
   readonly values: readonly unknown[]
 }
 
-/** `isPlain` is true if the list is complete, and the state has nothing that a copy would lose, such as a function. */
-export function partsOf(state: unknown): { parts: StatePart[]; isPlain: boolean } {
+/**
+ * `isPlain` is true if the list is complete, and the state has nothing that a copy would lose, such as a function.
+ * `isValue` names the instances whose copies act as they do.
+ */
+export function partsOf(
+  state: unknown,
+  isValue: (object: object) => boolean,
+): { parts: StatePart[]; isPlain: boolean } {
   const parts: StatePart[] = []
   let isPlain = true
   let room = MAX_VALUES
@@ -25,7 +31,7 @@ export function partsOf(state: unknown): { parts: StatePart[]; isPlain: boolean 
   const paths = new Map(isPrimitive(state) ? [] : [[state as object, 'state']])
   for (const [object, path] of paths) {
     const values = contentOf(object, room)
-    isPlain &&= values !== undefined
+    isPlain &&= values !== undefined || isValue(object)
     if (values === undefined) continue
     room -= values.length
     if (isRecord(object) && !isOrdinary(object, values.length / 2)) isPlain = false

@@ -13,7 +13,7 @@ import { newGeneration } from '../../core/feeds/history.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { mix, type StringHashes, ValueHasher } from '../../core/actors/value-hash.ts'
 import { FOLLOW, handlerIn, hasCaller } from '../../core/behaviors/built-in.ts'
-import { type BehaviorValue, plainOf, stateOf } from '../../core/behaviors/definition.ts'
+import { type BehaviorValue, plainOf } from '../../core/behaviors/definition.ts'
 import { stateFrom } from '../../core/behaviors/registry.ts'
 import { grantsLeases } from '../../core/behaviors/traits.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
@@ -24,7 +24,10 @@ import type { ReplayedGlobals } from '../../core/platform.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
-import { bareObjectsIn } from './bare-objects.ts'
+import { type StateShape, withShape } from '../../core/actors/state-shape.ts'
+import { newStateOf, shapeOfState } from '../../core/turns/state-copy.ts'
+import { isRecord } from '../../core/values/fields.ts'
+import { objectsIn } from '../../core/values/objects-in.ts'
 import { receiver, type Sends } from '../host.ts'
 import type { Sealed } from './recorded.ts'
 import { type Answered, NotDeterministic, Recording, type Timer, type Wanted, type Watch } from './recording.ts'
@@ -64,7 +67,7 @@ export interface Call {
  * The snapshot of a replicated actor. It is stored and sent, so its names are fixed. `made`: the last id of a timer or
  * deferred reply. `origin`: the start time.
  */
-interface RecordedSnapshotWire {
+interface RecordedSnapshotWire extends StateShape {
   readonly state: unknown
   readonly timers: readonly (readonly [number, Timer])[]
   readonly watches: readonly Watch[]
@@ -72,10 +75,8 @@ interface RecordedSnapshotWire {
   readonly origin: number
   /** The actor's emitted events and their subscribers; absent if it never had either. */
   readonly feed?: unknown
-  /**
-   * The objects of `state` that have no prototype, if any. Serialization gives them one, which a restore removes again.
-   */
-  readonly bare?: readonly object[]
+  /** Only for a state with getters, which come from `state(init)`. */
+  readonly init?: unknown
   readonly recoveredAt?: number
   readonly restoredAt?: number
 }
@@ -153,7 +154,8 @@ export class RecordedActor {
     const { core, cell, behavior } = this.#recording
     this.#recording.origin = at.time
     return this.#turn({ method: 'started', args: [], asked: false }, at, ctx => {
-      cell.state = stateOf(behavior, this.#copy, this.#copy(init), undefined)
+      cell.init = init
+      cell.state = newStateOf(cell)()
       // It is never sampled, as all replicas must do the same.
       core.firstStates.check(cell)
       return behavior.started?.(ctx, 'spawned')
@@ -243,15 +245,16 @@ export class RecordedActor {
 
   /**
    * Returns the actor's complete state, valid until its next turn. Serialize it at once with `seal`, and pass the
-   * deserialized value to `restore`.
+   * deserialized value to `restore`. Throws NotSendable if a restored state would act differently.
    */
   snapshot(): unknown {
-    const { core, cell } = this.#recording
-    if (--cell.loaded!.copiesUntilCheck < 0) core.stateChecks.copies.check(cell, true)
+    const { cell } = this.#recording
     const { feed } = cell.extra!
     const plain: RecordedSnapshotWire = { ...this.#plain(), ...(feed !== undefined && { feed: feed.data() }) }
-    const bare = bareObjectsIn(plain.state)
-    return bare.length === 0 ? plain : { ...plain, bare }
+    const shape = shapeOfState(cell)
+    // What the behavior's `snapshot` returns keeps these, too.
+    const bare = [...objectsIn(plain.state)].filter(one => isRecord(one) && Object.getPrototypeOf(one) === null)
+    return { ...plain, ...shape, ...(bare.length > 0 && { bare }), ...(shape?.getters && { init: cell.init }) }
   }
   #plain(): Omit<RecordedSnapshotWire, 'feed'> {
     const { cell, behavior, timers, watches, made, origin, recoveredAt, restoredAt } = this.#recording
@@ -275,11 +278,11 @@ export class RecordedActor {
    */
   restore(snapshot: unknown, version: number = this.version): void {
     const wire = snapshot as RecordedSnapshotWire
-    const { state, timers, watches, made, origin, feed, bare = [], recoveredAt, restoredAt } = wire
+    const { state, timers, watches, made, origin, feed, recoveredAt, restoredAt } = wire
     const recording = this.#recording
     const { core, cell } = recording
-    for (const object of bare) Object.setPrototypeOf(object, null)
-    cell.state = this.#stateFrom(state, version)
+    cell.init = wire.init
+    cell.state = withShape(wire, () => this.#stateFrom(state, version), newStateOf(cell))
     core.stateChecks.compareFields(cell)
     recording.timers.clear()
     recording.watches.clear()

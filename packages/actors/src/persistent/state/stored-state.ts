@@ -4,7 +4,15 @@
 // - `#text` is the state after the last ended transaction, whether that is stored yet or not.
 // - A key whose state is still that of a new actor is not stored, unless it has rows or reminders.
 import type { Schema, Validated } from '../../api/takes.ts'
-import { type BehaviorValue, INNER, OWN, plainOf, stateOf, wraps } from '../../core/behaviors/definition.ts'
+import {
+  type BehaviorValue,
+  INNER,
+  OWN,
+  persistence,
+  plainOf,
+  stateOf,
+  wraps,
+} from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { isPromise } from '../../core/turns/turn.ts'
@@ -27,6 +35,7 @@ import { NotStored } from '../errors.ts'
 import type { Indexer } from '../indexes/indexer.ts'
 import { ComputedNames } from './computed-names.ts'
 import { applySchema, describeIssues, misfitOf } from './state-schema.ts'
+import { StateTemplate } from './state-template.ts'
 
 /** Returns the columns that are stored beside a state. The version is that of the behavior by default. */
 export type Describe = (state: never) => { readonly status?: string | undefined; readonly version?: number | undefined }
@@ -36,6 +45,9 @@ export type StateOwner = Pick<
   KeyData,
   'id' | 'group' | 'thread' | 'behavior' | 'refs' | 'state' | 'isEnded' | 'readRow'
 > & { readonly cell?: Cell }
+
+/** Each key of a behavior has the template of its first one. */
+const templates = new WeakMap<BehaviorValue, StateTemplate>()
 
 export class StoredState {
   readonly #owner: StateOwner
@@ -47,8 +59,8 @@ export class StoredState {
   readonly #schema: Schema | undefined
   /** True if an asynchronous schema has rejected the latest state that it has answered for. */
   #isMisfit = false
-  /** Set while objects that occur twice in the state are watched for a change. */
-  #watchRepeats: (() => boolean) | undefined = undefined
+  /** Undefined if the state is not the user's. */
+  #template: StateTemplate | undefined = undefined
   #text: JsonText = ''
   /** What `restore` has made of a text, if that differs from it. Another call may not repeat it, as with a time. */
   #asRestored: { readonly from: JsonText; readonly text: JsonText | undefined } | undefined = undefined
@@ -88,7 +100,8 @@ export class StoredState {
     this.#track()
     let plain = decode(stored, this.#refs)
     if (version < own) {
-      this.#owner.state = this.#upgraded(version, plain)
+      const upgraded = (this.#owner.state = this.#upgraded(version, plain))
+      this.#template?.applyTo(upgraded, this.#newState)
       this.#text = this.#encode((plain = plainOf(this.#behavior, this.#owner.state)))
       this.isMigrated = true
     }
@@ -211,7 +224,7 @@ export class StoredState {
     if (isPromise(state)) throw new InvalidCall(`${subject}, and upgrade returned a promise instead of the new state`)
     return state
   }
-  #newState(): unknown {
+  readonly #newState = (): unknown => {
     const { cell, thread } = this.#owner
     const copy = <T>(value: T): T => thread.core.copyFor(value, cell) as T
     return stateOf(this.#behavior, copy, copy(this.#init), undefined)
@@ -221,7 +234,8 @@ export class StoredState {
     this.#text = this.#encode(plain)
     this.#version = undefined
     this.isMigrated = false
-    this.#track(plain)
+    this.#track(plain, this.#owner.state)
+    this.#template?.check(this.#owner.state, this.#newState)
     this.#unshare()
   }
   /** Separates the state that the user's code has just made from the constants of its module, which other keys get, too. */
@@ -229,17 +243,20 @@ export class StoredState {
     const { cell, thread } = this.#owner
     if (cell === undefined || this.#describe !== undefined) return
     if (--cell.loaded!.statesUntilCheck < 0) thread.core.firstStates.check(cell)
-    if (--cell.loaded!.copiesUntilCheck < 0) thread.core.stateChecks.copies.check(cell)
     if (this.#behavior.snapshot === undefined && this.#behavior.restore === undefined) this.rollBack()
   }
-  /** Starts to follow the fields of a new actor's state. Pass that state as `fresh` if it is at hand. */
-  #track(fresh?: unknown): void {
+  /** Starts to follow the fields of a new actor's state. Pass that state, and its plain form `fresh`, if at hand. */
+  #track(fresh?: unknown, first?: unknown): void {
     if (this.#describe !== undefined) return
     const { group, thread } = this.#owner
     const { state } = innermostOf(this.#behavior).behavior
     let known = thread.fields.get(group)
     if (known?.state !== state) thread.fields.set(group, (known = { state, fields: this.#defaultFields(fresh) }))
     this.#absent = new AbsentFields(known.fields)
+    const host = this.#owner.cell?.loaded!.behavior[persistence]
+    if (host !== undefined && host.usersBehavior() === undefined) return
+    this.#template = templates.get(this.#behavior) ?? new StateTemplate(this.#behavior, () => first ?? this.#newState())
+    templates.set(this.#behavior, this.#template)
   }
   #defaultFields(fresh: unknown): Fields {
     try {
@@ -284,16 +301,13 @@ export class StoredState {
   save(changes: Changes): void {
     const plain = plainOf(this.#behavior, this.#owner.state)
     const text = this.#encode(plain)
+    this.#template?.check(this.#owner.state, this.#newState)
     const columns = this.#describe?.(this.#owner.state as never)
     const version = columns?.version ?? this.#behavior.version
     const isOutdated = this.#version === undefined ? changes.needsState : this.#version !== version
     if (text === this.#text && !isOutdated && !this.isMigrated) return
     if (this.#schema !== undefined) this.#refuseMisfit(this.#schema, text)
     const index = this.#indexer && this.#indexed(this.#indexer)
-    const { cell, thread } = this.#owner
-    if (this.#watchRepeats?.() === false) this.#watchRepeats = undefined
-    if (cell !== undefined && --cell.loaded!.copiesUntilCheck < 0)
-      this.#watchRepeats = thread.core.stateChecks.copies.checkStored(cell)
     this.#absent?.save(plain, changes)
     this.isMigrated = false
     changes.state = {
@@ -354,15 +368,15 @@ export class StoredState {
     this.#adopt(decode(this.#text, this.#refs))
   }
   #adopt(plain: unknown): void {
-    const { restore } = this.#behavior
-    this.#owner.state = restore === undefined ? plain : restore(plain)
-    if (restore === undefined) return
+    this.#owner.state = this.#restored(plain)
+    if (this.#behavior.restore === undefined) return
     const text = this.currentText()
     this.#asRestored = text === this.#text ? undefined : { from: this.#text, text }
   }
   #restored(plain: unknown): unknown {
     const { restore } = this.#behavior
-    return restore === undefined ? plain : restore(plain)
+    const state = restore === undefined ? plain : restore(plain)
+    return this.#template === undefined ? state : this.#template.applyTo(state, this.#newState)
   }
 }
 

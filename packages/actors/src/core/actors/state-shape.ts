@@ -1,0 +1,96 @@
+// Lets a copy of a state act as the original does. A message turns a getter into its value, gives each object a
+// prototype, and leaves out the options of refs. So a state travels with a list of these, by which they are put back.
+//
+// Invariants:
+// - A shape is serialized in one value with its state. That keeps shared references, so its lists point into the copy.
+// - A function cannot travel, so a getter comes from a new call of `state()`. Any other getter is refused.
+import type { BehaviorValue } from '../behaviors/definition.ts'
+import { NotSendable } from '../errors.ts'
+import { type FieldPath, isRecord, valueAt } from '../values/fields.ts'
+import { formatKey, ownCodec } from '../values/sendable.ts'
+import { plainOptionsOf } from './ref-options.ts'
+import type { ActorRef, AskLimits } from './ref.ts'
+import { StateSurvey } from './state-survey.ts'
+
+/** What a state has that a message would lose. It is sent and stored, so its names are fixed. */
+export interface StateShape {
+  /** The objects that have no prototype. */
+  readonly bare?: readonly object[]
+  readonly getters?: readonly FieldPath[]
+  readonly refOptions?: readonly (readonly [ActorRef, AskLimits])[]
+}
+
+/** Calls the behavior's `state()` with the actor's init. */
+export type NewState = () => unknown
+
+/** Returns undefined if a message would lose nothing of the state. Throws NotSendable for what cannot be put back. */
+export function shapeOf(behavior: BehaviorValue, state: unknown, newState: NewState): StateShape | undefined {
+  const survey = new StateSurvey(behavior, state)
+  const { bare, getters, refs } = survey
+  const refOptions: [ActorRef, AskLimits][] = []
+  for (const ref of refs) {
+    const options = plainOptionsOf(ref)
+    if (options !== undefined) refOptions.push([ref, options])
+  }
+  if (bare.length + getters.length + refOptions.length === 0) return undefined
+  return {
+    ...(bare.length > 0 && { bare }),
+    ...(getters.length > 0 && { getters: getterPathsOf(survey, newState()) }),
+    ...(refOptions.length > 0 && { refOptions }),
+  }
+}
+
+/** Returns the paths of a state's getters. Throws NotSendable unless those of the new state `fresh` can replace them. */
+export function getterPathsOf(survey: StateSurvey, fresh: unknown): FieldPath[] {
+  return survey.getters.map(([holder, name]) => {
+    const refusal = (what: string): NotSendable => new NotSendable(survey.pathOf(holder) + formatKey(name), what)
+    const path = survey.fieldPathOf(holder)?.concat(name)
+    if (path === undefined) throw refusal('a getter inside an array, a Map or a Set')
+    if (getterAt(fresh, path) === undefined) throw refusal('a getter or setter that state() does not define')
+    if (!readsThis(holder, name)) throw refusal("a getter that does not read the state through 'this'")
+    return path
+  })
+}
+/** A getter that ignores `this` reads variables of one call of `state()`, and those of the next call hold other data. */
+function readsThis(holder: object, name: string): boolean {
+  let isRead = false
+  const noteAnyTrap = new Proxy({}, { get: () => void (isRead = true) })
+  Reflect.get(holder, name, new Proxy(holder, noteAnyTrap))
+  return isRead
+}
+
+export function getterAt(state: unknown, path: FieldPath): PropertyDescriptor | undefined {
+  const holder = valueAt(state, path.slice(0, -1))
+  const property = isRecord(holder) ? Object.getOwnPropertyDescriptor(holder, path.at(-1)!) : undefined
+  return property?.get === undefined ? undefined : property
+}
+
+/** Returns the state that `build` makes of a copy, as with `restore` or `upgrade`, with all that its shape lists. */
+export function withShape(shape: StateShape | undefined, build: () => unknown, newState: NewState): unknown {
+  for (const object of shape?.bare ?? []) Object.setPrototypeOf(object, null)
+  for (const [ref, limits] of shape?.refOptions ?? []) Object.assign(ref, { limits })
+  const state = build()
+  if (shape?.getters === undefined) return state
+  const fresh = newState()
+  for (const path of shape.getters) {
+    // After an upgrade, either may be gone.
+    const [holder, getter] = [valueAt(state, path.slice(0, -1)), getterAt(fresh, path)]
+    if (isRecord(holder) && getter !== undefined) Reflect.defineProperty(holder, path.at(-1)!, getter)
+  }
+  return state
+}
+
+/** A state with its shape, as a move and a checkpoint hold it. A state that needs no shape goes without. */
+export class ShapedState {
+  readonly plain: unknown
+  readonly shape: StateShape
+
+  constructor(plain: unknown, shape: StateShape) {
+    this.plain = plain
+    this.shape = shape
+  }
+}
+ownCodec('troupe shaped state', (plain: unknown, shape: StateShape) => new ShapedState(plain, shape))(
+  ShapedState,
+  ({ plain, shape }) => [plain, shape],
+)

@@ -1,0 +1,100 @@
+// Finds the parts of a state that a message would change: getters, objects without a prototype, refs with options,
+// hidden properties, and objects that occur twice. Whoever copies the state puts them back, or refuses it.
+//
+// Invariants:
+// - A survey calls no getter of an object, and does not look into an instance of a class.
+// - A behavior with `snapshot` or `restore` rebuilds its own state, so that is left out. Its wrappers' states are not.
+import { type BehaviorValue, INNER, OWN, wraps } from '../behaviors/definition.ts'
+import { NotSendable } from '../errors.ts'
+import { type FieldPath, isRecord } from '../values/fields.ts'
+import { formatKey } from '../values/sendable.ts'
+import { ActorRef } from './ref.ts'
+
+/** A property of a plain object, a position in an array, or `undefined` for a place in a Map or a Set. */
+type Step = string | number | undefined
+
+/** Returns the parts of a state that are copied as they are, at the paths that they have in it. */
+export function copiedParts(behavior: BehaviorValue, state: unknown): unknown {
+  if (behavior.snapshot === undefined && behavior.restore === undefined) return state
+  const inner = behavior[wraps]?.inner
+  if (inner === undefined) return undefined
+  const layers = state as Record<string, unknown>
+  return { [OWN]: layers[OWN], [INNER]: copiedParts(inner, layers[INNER]) }
+}
+
+/** True if a plain object has no getter and no hidden property. */
+export function hasOnlyFields(object: object): boolean {
+  for (const key of Reflect.ownKeys(object)) {
+    const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key)!
+    if (typeof key === 'symbol' || !enumerable || writable === undefined) return false
+  }
+  return true
+}
+
+export class StateSurvey {
+  readonly bare: object[] = []
+  readonly getters: [holder: object, name: string][] = []
+  /** The refs that have options of `with`. */
+  readonly refs: ActorRef[] = []
+  /** Each further place of an object that has been found before. */
+  readonly repeats: [object: object, holder: object][] = []
+  /** By object: the object in which it was found first. */
+  readonly #holders = new Map<object, object | undefined>()
+
+  /** Throws NotSendable for a hidden property, which no copy can keep. */
+  constructor(behavior: BehaviorValue, state: unknown) {
+    const root = copiedParts(behavior, state)
+    const holders = this.#holders
+    if (typeof root === 'object' && root !== null) holders.set(root, undefined)
+    // A map visits what is added while it is iterated.
+    for (const object of holders.keys()) {
+      for (const child of this.#childrenOf(object)) {
+        if (typeof child !== 'object' || child === null) continue
+        if (holders.has(child)) this.repeats.push([child, object])
+        else holders.set(child, object)
+      }
+    }
+  }
+  #childrenOf(object: object): Iterable<unknown> {
+    if (Array.isArray(object)) return Object.values(object)
+    if (!isRecord(object)) {
+      if (object instanceof Map) return [...object.keys(), ...object.values()]
+      if (object instanceof ActorRef && object.limits !== undefined) this.refs.push(object)
+      return object instanceof Set ? object : []
+    }
+    if (Object.getPrototypeOf(object) === null) this.bare.push(object)
+    const children: unknown[] = []
+    for (const key of Reflect.ownKeys(object)) {
+      const property = Object.getOwnPropertyDescriptor(object, key)!
+      if (typeof key === 'symbol') throw new NotSendable(`${this.pathOf(object)}[${String(key)}]`, 'a hidden property')
+      if (!property.enumerable) throw new NotSendable(this.pathOf(object) + formatKey(key), 'a hidden property')
+      if (property.writable === undefined) this.getters.push([object, key])
+      else if (typeof property.value === 'object') children.push(property.value)
+    }
+    return children
+  }
+
+  /** Returns the path to an object, such as `.items[3]`. With `holder`, it is the path to its last place in that. */
+  pathOf(object: object, holder?: object): string {
+    const steps = holder ? [...this.#stepsTo(holder), stepsIn(holder, object).at(-1)] : this.#stepsTo(object)
+    return steps.map(step => (typeof step === 'string' ? formatKey(step) : `[${step ?? '…'}]`)).join('')
+  }
+  /** Returns the names that lead to an object, or undefined if it lies in an array, a Map or a Set. */
+  fieldPathOf(object: object): FieldPath | undefined {
+    const steps = this.#stepsTo(object)
+    return steps.every(step => typeof step === 'string') ? steps : undefined
+  }
+  #stepsTo(object: object): Step[] {
+    const steps: Step[] = []
+    for (let holder = this.#holders.get(object); holder !== undefined; holder = this.#holders.get(object)) {
+      steps.push(stepsIn(holder, object)[0])
+      object = holder
+    }
+    return steps.reverse()
+  }
+}
+
+function stepsIn(holder: object, child: object): Step[] {
+  const names = Object.keys(holder).filter(name => Object.getOwnPropertyDescriptor(holder, name)!.value === child)
+  return Array.isArray(holder) ? names.map(name => (/^\d+$/.test(name) ? Number(name) : name)) : names
+}

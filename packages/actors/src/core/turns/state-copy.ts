@@ -1,0 +1,28 @@
+// Converts an actor's state to what a move, a checkpoint or a timed-out turn copies, and back.
+//
+// Invariant: the restored state acts as the original did, or its conversion throws.
+import { type NewState, ShapedState, shapeOf, type StateShape, withShape } from '../actors/state-shape.ts'
+import { stateOf } from '../behaviors/definition.ts'
+import type { Protocol } from '../behaviors/protocol.ts'
+import { stateFrom } from '../behaviors/registry.ts'
+import { traitsOf } from '../behaviors/traits.ts'
+import type { Cell } from './cell.ts'
+
+/** Returns what a message would lose of an actor's state, if anything. Throws NotSendable. */
+export function shapeOfState(cell: Cell): StateShape | undefined {
+  const { behavior, protocol } = cell.loaded!
+  if (typeof cell.state !== 'object' || traitsOf(protocol)?.internal === true) return undefined
+  return shapeOf(behavior, cell.state, newStateOf(cell))
+}
+
+/** Sets the state of an actor that has its init, from a copy that this version of its behavior has made. */
+export function adoptState(cell: Cell, from: Pick<Protocol, 'version'>, copy: unknown): void {
+  const { plain, shape } = copy instanceof ShapedState ? copy : { plain: copy, shape: undefined }
+  const build = (): unknown => stateFrom(cell.loaded!, from, plain)
+  cell.state = shape === undefined ? build() : withShape(shape, build, newStateOf(cell))
+}
+
+export function newStateOf(cell: Cell): NewState {
+  const copy = <T>(value: T): T => cell.core.copyFor(value, cell) as T
+  return () => stateOf(cell.loaded!.behavior, copy, copy(cell.init), undefined)
+}

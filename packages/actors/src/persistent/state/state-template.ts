@@ -1,0 +1,99 @@
+// Keeps a stored state equal in meaning to the one in memory. JSON has no getters, no objects without a prototype, no
+// options of refs, and no object that is in two places. A wake takes the first two from `state()`, wherever that has
+// them. A state that differs from it in these, or that has one of the others, cannot be stored.
+//
+// Invariant: nothing of this is in the stored text, so each release reads it.
+import { plainOptionsOf } from '../../core/actors/ref-options.ts'
+import { getterAt, getterPathsOf, type NewState, withShape } from '../../core/actors/state-shape.ts'
+import { StateSurvey } from '../../core/actors/state-survey.ts'
+import type { BehaviorValue } from '../../core/behaviors/definition.ts'
+import { NotSendable } from '../../core/errors.ts'
+import { type FieldPath, isRecord, valueAt } from '../../core/values/fields.ts'
+import { formatKey } from '../../core/values/sendable.ts'
+import { NotStorable } from '../../store/errors.ts'
+
+const REBUILD = 'keep plain data there, or give the behavior snapshot and restore'
+
+/** Where the first state of a behavior has getters, and objects without a prototype. */
+export class StateTemplate {
+  readonly #behavior: BehaviorValue
+  #getters: readonly FieldPath[] = []
+  #bare: readonly FieldPath[] = []
+
+  constructor(behavior: BehaviorValue, newState: NewState) {
+    this.#behavior = behavior
+    try {
+      const survey = new StateSurvey(behavior, newState())
+      this.#getters = survey.getters.flatMap(([holder, name]) => orNone(survey.fieldPathOf(holder)?.concat(name)))
+      this.#bare = survey.bare.flatMap(object => orNone(survey.fieldPathOf(object)))
+    } catch {
+      // A `state()` that throws, or whose result cannot be stored, fails only new keys.
+    }
+  }
+
+  /** Gives a state that has been loaded its getters, and takes the prototypes from its dictionaries. Returns it. */
+  applyTo(state: unknown, newState: NewState): unknown {
+    if (this.#getters.length + this.#bare.length === 0) return state
+    const bare = this.#bare.map(path => valueAt(state, path)).filter(isRecord)
+    return withShape({ bare, ...(this.#getters.length > 0 && { getters: this.#getters }) }, () => state, newState)
+  }
+
+  /** Throws NotStorable if the state would read differently after a wake. It must have no cycle. */
+  check(state: unknown, newState: NewState): void {
+    try {
+      const survey = new StateSurvey(this.#behavior, state)
+      if (survey.getters.length + this.#getters.length > 0) this.#checkGetters(state, survey, newState)
+      if (survey.bare.length + this.#bare.length > 0) this.#checkBare(state, survey)
+      if (survey.refs.length + survey.repeats.length > 0) checkPlaces(survey)
+    } catch (error) {
+      throw error instanceof NotSendable ? unstorable(error.path, error.what, REBUILD) : error
+    }
+  }
+  #checkGetters(state: unknown, survey: StateSurvey, newState: NewState): void {
+    const known = new Set(this.#getters.map(textOf))
+    const extra = getterPathsOf(survey, newState()).find(path => !known.has(textOf(path)))
+    if (extra !== undefined) throw new NotSendable(textOf(extra), 'a getter that state() does not define for each key')
+    for (const path of this.#getters) {
+      if (!isRecord(valueAt(state, path.slice(0, -1))) || getterAt(state, path) !== undefined) continue
+      const advice = 'change the fields of its object, as a spread turns a getter into its value'
+      throw unstorable(textOf(path), 'no longer the getter that state() defines', advice)
+    }
+  }
+  #checkBare(state: unknown, survey: StateSurvey): void {
+    const expected = new Map(this.#bare.map(path => [valueAt(state, path), path]))
+    const extra = survey.bare.find(object => !expected.has(object))
+    if (extra !== undefined) {
+      const advice = 'use a Map, or make it an ordinary object with { ...value }'
+      throw unstorable(survey.pathOf(extra), 'an object without a prototype', advice)
+    }
+    for (const [object, path] of expected) {
+      if (!isRecord(object) || Object.getPrototypeOf(object) === null) continue
+      const what = 'an ordinary object where state() has one without a prototype'
+      throw unstorable(textOf(path), what, 'write { __proto__: null, ...value }')
+    }
+  }
+}
+
+/** Throws NotStorable for a ref with options, and for an object that is in two places and can be changed. */
+function checkPlaces(survey: StateSurvey): void {
+  const ref = survey.refs.find(one => plainOptionsOf(one) !== undefined || one.limits!.signal !== undefined)
+  if (ref !== undefined) {
+    const advice = 'keep the plain ref, and call with() where you use it'
+    throw unstorable(survey.pathOf(ref), 'a ref with the options of with()', advice)
+  }
+  const repeat = survey.repeats.find(([object]) => isMutable(object))
+  if (repeat === undefined) return
+  const advice = 'keep it in one place and its id in the other, or store a copy that structuredClone has made'
+  throw unstorable(survey.pathOf(...repeat), `the same object as state${survey.pathOf(repeat[0])}`, advice)
+}
+
+/** Dates and instances of classes count as values, like the `now` in `{ createdAt: now, updatedAt: now }`. */
+function isMutable(value: unknown): boolean {
+  if (Array.isArray(value) || isRecord(value)) return !Object.isFrozen(value) || Object.values(value).some(isMutable)
+  return value instanceof Map || value instanceof Set || ArrayBuffer.isView(value)
+}
+
+const unstorable = (path: string, what: string, advice: string): NotStorable =>
+  new NotStorable('state', path, `${what} (${advice})`)
+const textOf = (path: FieldPath): string => path.map(formatKey).join('')
+const orNone = (path: FieldPath | undefined): FieldPath[] => (path === undefined ? [] : [path])
