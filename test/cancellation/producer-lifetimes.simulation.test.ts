@@ -156,15 +156,15 @@ describe('when a service moves', () => {
   ): Promise<unknown> =>
     Array.fromAsync(ctx.produce<number>(out => call(producer, out)).values({ signal: ctx.signal }), note)
 
-  test('a producer that ignores its signal is stopped at once, without a warning', async () => {
+  test('a producer that ignores its signal is stopped after its next send, without a warning', async () => {
     await moved(ctx => Array.fromAsync(ctx.produce(naturals).values({ signal: ctx.signal })), 500)
     expect(notes).toEqual(['closed', 'ran', 'again'])
   })
-  test("the stop of such a producer aborts its sender's signal", async () => {
-    await moved(ctx => read(ctx, (_, out) => pause(60_000, out.signal)), 200)
-    expect(notes).toEqual(['ran', 'again'])
+  test("such a producer that sends nothing is cut after 20 s, which aborts its sender's signal", async () => {
+    await moved(ctx => read(ctx, (_, out) => pause(60_000, out.signal)), 20_500)
+    expect(notes).toEqual(['ran', 'again', expect.stringContaining('pass its ctx.signal to the sleep or receive')])
   })
-  test('a stopped producer delivers the value that it was fetching', async () => {
+  test('such a producer delivers the value that it was fetching', async () => {
     const poll = async (_ctx: GoContext, out: Sender<number>): Promise<void> => {
       for (let job = 1; ; job++) await pause(500).then(() => out.send(job))
     }
@@ -176,13 +176,13 @@ describe('when a service moves', () => {
     async usesSignal => {
       const slow = async (ctx: GoContext, { from, out }: Ends): Promise<void> => {
         for await (const n of from.values(usesSignal ? { signal: ctx.signal } : {}))
-          await ctx.sleep(9_000).then(() => out.send(n))
+          await ctx.sleep(90_000).then(() => out.send(n))
       }
       await moved(ctx => {
         const from = ctx.channel<number>({ capacity: 1 })
         from.trySend(1)
         return ctx.produce<number>(out => call(slow, { from, out })).receive({ signal: ctx.signal })
-      }, 3_000)
+      }, 21_000)
       expect(notes).toEqual(['ran', 'again', expect.stringContaining('while it may have held a value')])
     },
   )

@@ -18,6 +18,8 @@ export class Record {
   running = 0
   /** When the latest run of the service has begun. */
   startedAt = -Infinity
+  /** The signal of that run. A ticker that read its own would no longer be one that ignores it. */
+  signal: AbortSignal | undefined = undefined
   stepRuns = 0
   /** A wait that belongs to no scope, like a query to a database. */
   sleep!: (ms: number) => Promise<void>

@@ -91,7 +91,7 @@ function startStage(ctx: GoContext, index: number, from: Receiver<number>): Rece
 const ticker = goroutine(import.meta, `ticker${suffix}`, (ctx, ticks: Sender<number>) =>
   counted(async () => {
     const signal = Record.current.pipeline.ticker === 'uses its signal' ? ctx.signal : undefined
-    for (let lateTicks = 0; ; lateTicks += Number(ctx.signal.aborted)) {
+    for (let lateTicks = 0; ; lateTicks += Number(Record.current.signal!.aborted)) {
       if (lateTicks === 3) Record.current.violate('a ticker delays the end of its service', lateTicks)
       await ctx.sleep(200, { signal }).then(() => ticks.send(-1))
     }
@@ -111,6 +111,7 @@ const consume = goroutine(import.meta, `consume${suffix}`, async (ctx, jobs: Rec
   const { stages, form, isNested, ticker: ticks } = record.pipeline
   if (record.running > 0) record.violate('a stage outlasts its run', record.running)
   record.startedAt = ctx.now()
+  record.signal = ctx.signal
   const last = stages.length - 1
   if (form === 'goAll') {
     const channels = stages.slice(0, last).map(({ capacity }) => ctx.channel<number>({ capacity }))

@@ -73,6 +73,7 @@ const source = behavior(import.meta, {
         'kept by a pipe': () => [ctx.go(job), ctx.pipe(closeSoon(), 'ignore')],
         'kept in a callback': () => [ctx.go(job), closeSoon()],
         'continued by a callback': () => [ctx.go(job), sim.sleep(5_000).then(() => out.send(2))],
+        'closed at once': () => ctx.go(job).done.catch(() => out.close()),
         'passing its error on': () => ctx.go(job).done.catch((error: unknown) => out.fail(error)),
         caught: () => ctx.go(job).done.catch(closeSoon),
         'named and caught': () => ctx.go(job, { localName: 'rows', kind: 'job' }).done.catch(closeSoon),
@@ -136,54 +137,47 @@ const CASES: [how: string, Ending, keyof typeof EVENTS, outcome: string][] = [
   ['unnamed', 'close', 'a move', '1 done'],
   ['delegating', 'throw', 'nothing', '1 done'],
   ['with a sibling', 'throw', 'nothing', '1 done'],
-  ['kept in the state', 'throw', 'a late close', '1 done'],
-  ['kept in the state', 'throw', 'a slow close', '1 done'],
-  ['kept in the state', 'throw', 'a move and a late close', '1 done'],
-  ['kept in an instance', 'throw', 'a late close', '1 done'],
-  ['kept in a timer', 'throw', 'nothing', '1 done'],
-  ['kept in a message', 'throw', 'nothing', '1 done'],
-  ['kept by a pipe', 'throw', 'nothing', '1 done'],
-  ['kept by a pipe', 'throw', 'a move', '1 done'],
-  ['kept in a callback', 'throw', 'nothing', '1 done'],
+  ['closed at once', 'throw', 'nothing', '1 done'],
   ['kept in a callback', 'stay', 'a restart', '1 done'],
-  ['continued by a callback', 'throw', 'nothing', '1 2'],
+  ['continued by a callback', 'stay', 'a restart', '1 2'],
   ['passing its error on', 'throw', 'nothing', '1 boom'],
   ['passing its error on', 'stay', 'a restart', '1 stopped'],
-  ['caught', 'throw', 'nothing', '1 done'],
   ['caught', 'stay', 'a restart', '1 done'],
-  ['named and caught', 'throw', 'nothing', '1 done'],
-  ['caught by goAll', 'throw', 'nothing', '1 done'],
   ['stopped by a callback', 'stay', 'nothing', '1 done'],
   // As in Go, a channel need not be closed.
   ['unnamed', 'return', 'nothing', '1'],
-  // The actor has stopped, so no sender is left.
-  ['unnamed', 'stay', 'a stop', '1 stopped'],
-  ['named', 'stay', 'a stop', '1 stopped'],
-  ['unnamed', 'throw', 'a stop', '1 boom'],
-  ['ignored by goAll', 'stay', 'a stop', '1 stopped'],
-  ['kept in the state', 'throw', 'a late stop', '1 boom'],
-  // A sender may be left where Troupe cannot see it.
+  // The last goroutine with the sender has thrown. It makes no difference who else keeps the channel.
   ...['unnamed', 'named'].flatMap((how): typeof CASES => [
-    [how, 'throw', 'nothing', '1 warned'],
-    [how, 'throw', 'constant load', '1 warned'],
-    [how, 'refuse', 'nothing', '1 warned'],
-    [how, 'stay', 'a restart', '1 warned'],
-    [how, 'obey', 'a restart', '1 warned'],
+    [how, 'throw', 'nothing', '1 boom'],
+    [how, 'throw', 'constant load', '1 boom'],
+    [how, 'refuse', 'nothing', '1 refused: no'],
   ]),
-  ['restarting', 'refuse', 'nothing', '1 warned'],
-  ['unnamed', 'stay', "the reader's task.stop", '1 warned'],
-  ['unnamed', 'throw', 'a move', '1 warned'],
-  ['unnamed', 'stay', 'a move and a stop', '1 warned'],
-  ['in a group', 'throw', 'nothing', '1 warned'],
-  ['kept in the state', 'stay', 'a restart', '1 warned'],
-  ['kept in the state', 'throw', 'a late restart', '1 warned'],
-  ['ignored', 'throw', 'nothing', '1 warned'],
-  ['ignored by goAll', 'throw', 'nothing', '1 warned'],
-  ['unnamed', 'stay', "the actor's task.stop", '1 warned'],
-  ['named', 'stay', "the reader's task.stop", '1 warned'],
-  ['remote', 'throw', 'nothing', '1 warned'],
-  ['remote', 'stay', 'a stop', '1 warned'],
-  ['before a relay', 'throw', 'nothing', '1 warned'],
+  ['kept in the state', 'throw', 'a late close', '1 boom'],
+  ['kept in the state', 'throw', 'a slow close', '1 boom'],
+  ['kept in the state', 'throw', 'a move and a late close', '1 boom'],
+  ['kept in the state', 'throw', 'a late stop', '1 boom'],
+  ['kept in the state', 'throw', 'a late restart', '1 boom'],
+  ['kept in an instance', 'throw', 'a late close', '1 boom'],
+  ['kept by a pipe', 'throw', 'a move', '1 boom'],
+  ['unnamed', 'throw', 'a stop', '1 boom'],
+  ['unnamed', 'throw', 'a move', '1 boom'],
+  ['restarting', 'refuse', 'nothing', '1 refused: no'],
+  ...[
+    ...['kept in a timer', 'kept in a message', 'kept by a pipe', 'kept in a callback', 'in a group', 'remote'],
+    ...['caught', 'named and caught', 'caught by goAll', 'ignored', 'ignored by goAll', 'before a relay'],
+  ].map((how): (typeof CASES)[number] => [how, 'throw', 'nothing', '1 boom']),
+  // The producer was stopped, and its actor has stopped too, or does not keep the channel.
+  ...['unnamed', 'named'].flatMap((how): typeof CASES => [
+    [how, 'stay', 'a stop', '1 stopped'],
+    [how, 'stay', 'a restart', '1 stopped'],
+    [how, 'obey', 'a restart', '1 stopped'],
+    [how, 'stay', "the reader's task.stop", '1 stopped'],
+  ]),
+  ['ignored by goAll', 'stay', 'a stop', '1 stopped'],
+  ['unnamed', 'stay', 'a move and a stop', '1 stopped'],
+  ['kept in the state', 'stay', 'a restart', '1 stopped'],
+  ['unnamed', 'stay', "the actor's task.stop", '1 stopped'],
+  ['remote', 'stay', 'a stop', '1 stopped'],
 ]
 
 describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('a streamed reply from %s', place => {
@@ -194,10 +188,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('a streamed reply 
         sim = cluster.system('a')
         runs = 0
         const got: unknown[] = []
-        for (const name of ['a', 'b', 'c']) {
-          cluster.system(name).on('fault', () => {})
-          cluster.system(name).on('log', ({ text }) => text.includes('channel open') && got.push('warned'))
-        }
+        for (const name of ['a', 'b', 'c']) cluster.system(name).on('fault', () => {})
         const ref = await spawnOn(place)
         const rows = await ref.ask.open(how, ending)
         const read = async (): Promise<void> => {

@@ -108,7 +108,7 @@ test('nodes that race for the last slot lose no value, and get no warning', () =
     expect(warnings).toEqual([])
   }))
 
-test('nodes that come and go overfill a channel only up to a bound, and the rest are dead letters', () =>
+test('a full channel keeps each value that trySend has accepted on nodes that come and go', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -128,7 +128,7 @@ test('nodes that come and go overfill a channel only up to a bound, and the rest
       channel.close()
       const { length } = await Array.fromAsync(channel)
       await a.sleep(5_000)
-      expect({ accepted, length, dropped }).toEqual({ accepted: 8, length: 4, dropped: 4 })
+      expect({ accepted, length, dropped }).toEqual({ accepted: 8, length: 8, dropped: 0 })
     },
     { nodes: 1, threads: 0 },
   ))

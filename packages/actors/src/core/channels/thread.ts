@@ -9,7 +9,7 @@ import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 import type { Chan } from './channel.ts'
 
-type HandoverCall = 'takeChannel' | 'findChannel' | 'channelSides' | 'openAsks'
+type HandoverCall = 'takeChannel' | 'findChannel' | 'channelSides' | 'channelSenders' | 'openAsks'
 
 /** How a goroutine's wait with a signal ends after a request to end, if earlier stages feed it (core/goroutines/pipelines.ts). */
 export interface PipelineRules {

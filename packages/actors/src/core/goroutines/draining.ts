@@ -4,7 +4,7 @@
 // Invariants:
 // - It takes nothing from a channel that outlasts the run: one from its arguments, or one that other code can send on.
 // - A producer is asked to end, and limits itself (producer.ts). Here, only a shield is awaited without limit,
-//   and a member of `goAll` that has input left.
+//   and a member of `goAll` that has input left. A stage that has read its signal gets the time to finish its job.
 // - Stages that feed themselves never run dry, so they give up.
 // - The thread that has made a channel decides whether it is still fed. A stage on another thread asks the thread that
 //   has started it (remote-stages.ts).
@@ -19,8 +19,10 @@ import type { RemoteStages } from './remote-stages.ts'
 import type { GoroutineRunner } from './runner.ts'
 import { threadOf } from './thread.ts'
 
-/** How long a stage that has been asked to end may go on outside shields, while the next stage waits for it. */
-export const STAGE_LIMIT_MS = 2_000
+/** How long a stage that ignores a request to end may go on outside shields, while the next stage waits for it. */
+const STAGE_LIMIT_MS = 2_000
+/** How long a source may take for the job in its hands. It ends before a shutdown's default deadline. */
+export const SOURCE_LIMIT_MS = 20_000
 const MAX_POLL_MS = 64
 /** No name that a program gives its cases. */
 const POLL = '\0poll'
@@ -211,11 +213,14 @@ function isFedBy(chan: Chan, sender: Address, seen = new Set<Chan>()): boolean {
 }
 
 const isInShield = ({ present }: Address): boolean => (present as Cell | undefined)?.turn?.shields?.isOpen === true
+const isFinishingJob = (stage: Address): boolean =>
+  !drainings.has(stage) && ((stage.present as Cell | undefined)?.extra?.run as GoroutineRunner)?.isFinishingJob
 
 /** True if another goroutine may still send. Each has the whole channel, so one that drains it counts as no sender. */
 function isFed(chan: Chan, since: number, seen: Set<Address>): boolean {
   if (chan.stream?.isProduced === true) return !chan.closed
-  if (chan.creator && isInShield(chan.creator) && !seen.has(chan.creator)) return true
+  const { creator, hasOtherSender } = chan
+  if (creator && !seen.has(creator) && (isInShield(creator) || (hasOtherSender && isFinishingJob(creator)))) return true
   return [...(chan.feeders ?? [])].some(feeder => {
     if (seen.has(feeder) || drainings.get(feeder)?.lastTries.has(chan)) return false
     return isAtWork(feeder, chan.core.platform.now(), since, seen) || hasInputLeft(feeder, chan, since, seen)
@@ -235,5 +240,6 @@ export function isAtWork(stage: Address, now: number, since = -Infinity, seen = 
   if (seen.has(stage)) return false
   seen.add(stage)
   const { receivedAt = since, inputs = [] } = drainings.get(stage) ?? {}
-  return isInShield(stage) || now < receivedAt + STAGE_LIMIT_MS || inputs.some(input => isFed(input, since, seen))
+  if (isInShield(stage) || isFinishingJob(stage)) return true
+  return now < receivedAt + STAGE_LIMIT_MS || inputs.some(input => isFed(input, since, seen))
 }

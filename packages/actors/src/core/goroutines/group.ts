@@ -10,8 +10,9 @@
 // - A signal that only asks its goroutine to end does the same to the members, so that each can finish its job.
 import type { Address } from '../actors/address.ts'
 import { checkOptions } from '../../client/check-options.ts'
+import { failSenders, type GivenChannels } from '../channels/failed-senders.ts'
 import { refuseIfCancelled } from '../channels/waiter.ts'
-import { Aborted, ActorStopped, describeValue, InvalidCall, isCausedBy, WorkCut } from '../errors.ts'
+import { Aborted, ActorStopped, describeValue, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { checkOption } from '../option-checks.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
@@ -71,7 +72,8 @@ class GoroutineGroup implements WaitNode {
   readonly #outcome = Promise.withResolvers<unknown[]>()
   /** The goroutines that have yet to start. Undefined once there are none, or the group has failed. */
   #calls: Iterator<unknown> | undefined
-  readonly #running = new Set<Task>()
+  /** The members that have not ended, with the channels on which they can send. */
+  readonly #running = new Map<Task, GivenChannels>()
   #hasAnchorEnded = false
   /** Set once the members are asked to end: the group's error, unless one of them fails for another reason. */
   #endRequest: Error | undefined = undefined
@@ -138,15 +140,15 @@ class GoroutineGroup implements WaitNode {
   }
 
   #members(): Address[] {
-    return Array.from(this.#running, task => Task.addressOf(task))
+    return Array.from(this.#running.keys(), task => Task.addressOf(task))
   }
   #launch(call: unknown): void {
     if (!(call instanceof GoroutineCall)) throw new InvalidCall(`goAll: ${notAGoroutine(call)}`)
     const placement = this.#placements.reduce((least, other) => (other.running < least.running ? other : least))
-    const { task } = go(this.#by, call, [{ on: placement.on }], this.#anchor.address)
+    const { task, given } = go(this.#by, call, [{ on: placement.on }], this.#anchor.address)
     const index = this.#results.push(undefined) - 1
     placement.running++
-    this.#running.add(task)
+    this.#running.set(task, given)
     if (!Task.isDeferred(task)) this.#anchor.extra!.run!.passRequestTo(Task.addressOf(task))
     const onEnded = (): void => {
       placement.running--
@@ -164,10 +166,19 @@ class GoroutineGroup implements WaitNode {
         if (error instanceof ActorStopped && this.#isStoppedByTroupe) this.abandon(error)
         else if (this.#isAskedToEnd && isCausedBy(error, WorkCut)) this.#onMemberMadeWay(error as Error)
         else if (isOfCancelledProducer(error)) this.#failLater(error)
-        else this.#fail(error)
+        else this.#onMemberFailed(task, error)
         onEnded()
       },
     )
+  }
+  /** The other members are stopped for this error, so the readers of their channels get it too. */
+  #onMemberFailed(member: Task, error: unknown): void {
+    if (this.#failure !== undefined) return
+    this.#fail(error)
+    if (error instanceof ActorStopped || error instanceof SystemClosed) return
+    const { directory } = threadOf(this.#by)
+    for (const [task, given] of this.#running)
+      if (task !== member) failSenders(given, directory.at(Task.addressOf(task)), error)
   }
   #onMemberMadeWay(error: Error): void {
     this.#endRequest ??= error

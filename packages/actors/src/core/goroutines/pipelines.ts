@@ -2,12 +2,14 @@
 //
 // Invariant: a wait without a signal never gets here. So stages that close their output, and read until their input is
 // closed, end by themselves, and Troupe infers nothing about them.
+import type { Address } from '../actors/address.ts'
+import { addSender, type GivenChannels, noteStart } from '../channels/failed-senders.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
 import type { Cases, ChannelCase } from '../channels/select/cases.ts'
 import { rejectAsAborted, selectOnce } from '../channels/select/select.ts'
 import type { PipelineRules } from '../channels/thread.ts'
 import { refuseIfCancelled } from '../channels/waiter.ts'
-import { Aborted } from '../errors.ts'
+import { Aborted, ActorStopped } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
 import { markHandled } from '../turns/cancellation/paced-rejections.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -22,7 +24,7 @@ import {
 } from './draining.ts'
 import { followReader } from './producer.ts'
 import type { GoroutineRunner } from './runner.ts'
-import { reasonOf } from './task.ts'
+import { DeferredStart, type Started } from './spare-thread.ts'
 import type { GoroutineThread, StartedGoroutine } from './thread.ts'
 
 export const pipelines: PipelineRules = {
@@ -54,11 +56,12 @@ async function selectInPipeline(cases: Cases, stage: ChannelCase, signal: AbortS
 export function followStage(
   core: GoroutineThread,
   by: Cell | undefined,
-  { started, streams, inputs }: StartedGoroutine,
+  { started, streams, inputs, given }: StartedGoroutine,
   init: unknown[],
   isMember: boolean,
 ): void {
   const starter = by?.extra?.run as GoroutineRunner | undefined
+  if (given.size > 0) followSender(core, started, given)
   if (inputs.length > 0) followReader(inputs, init, started.outcome, isMember)
   if (starter !== undefined && started.address.home !== core.platform.thread) {
     core.goroutines.remoteStages.add(started, by!)
@@ -67,9 +70,22 @@ export function followStage(
   for (const chan of streams) {
     const { address, outcome } = started
     const runner = core.directory.at(address)?.extra!.run as GoroutineRunner | undefined
-    const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(core, address, error))
-    chan.hasRemoteProducer ||= runner === undefined
-    void followProducer(chan, address, ended)
+    const stopped = outcome.then(
+      () => runner?.stopped,
+      (error: unknown) => (error instanceof ActorStopped ? error : undefined),
+    )
+    void followProducer(chan, address, stopped)
     noteNewSender(by, chan, address, { isMember, inputs: () => describeArguments(core, init.slice(0, -1)).inputs })
   }
+}
+/** Lists a new goroutine at the channels on which it can send. One for another thread counts while it is on its way, too. */
+function followSender(core: GoroutineThread, started: Started, given: GivenChannels): void {
+  // To read the address of a deferred start would place it.
+  const address = (): Address | undefined =>
+    started instanceof DeferredStart && !started.isPlaced ? undefined : started.address
+  const cell = address() && core.directory.at(started.address)
+  noteStart(given)
+  if (cell !== undefined) return (cell.extra!.run as GoroutineRunner).takeSenders(given)
+  const remove = addSender(given, started, 'elsewhere', () => address()?.id ?? '')
+  started.outcome.then(remove, remove)
 }

@@ -13,7 +13,7 @@ import { checkOptions } from '../../client/check-options.ts'
 import { body } from '../behaviors/definition.ts'
 import type { Chan, ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
-import { isAbortedByRequest, runOf, STAGE_LIMIT_MS } from './draining.ts'
+import { isAbortedByRequest, runOf, SOURCE_LIMIT_MS } from './draining.ts'
 import { cancelProducer, producerEnded, type Stream } from '../channels/stream.ts'
 import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
@@ -36,14 +36,14 @@ const USAGE =
 
 const MISPLACED_OPTIONS =
   'produce: after a goroutine come only its arguments; to give options, write produce(out => write(out), options)'
-const CUT_STAGE =
-  'was asked to end for a move, an upgrade or a shutdown, and was stopped while it may have held a value; let it receive with its ctx.signal, and handle each value inside ctx.shield'
+const CUT_SOURCE =
+  'was asked to end for a move, an upgrade or a shutdown, and was stopped after 20 s, while it may have held a value; pass its ctx.signal to the sleep or receive between two jobs, and put a longer job into ctx.shield'
 const LEFT_STAGE =
   'was left by its reader during a move, an upgrade or a shutdown, so jobs that it had taken may be lost; let the reader go on until its wait with ctx.signal throws'
 const OPTION_KEYS: readonly string[] = ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[]
 /** How long a producer whose channel has been failed may go on, so that it can end by itself. */
 const FAILED_LIMIT_MS = 1_000
-/** How often a producer's last send is checked. After that send, the producer also has this long to return. */
+/** How often a producer that must end is checked. After its last send, it also has this long to return. */
 const SEND_POLL_MS = 20
 
 /** A hidden last argument, which tells the goroutine's thread that it runs a producer. */
@@ -201,7 +201,7 @@ function warnIfLeftUndrained(runner: GoroutineRunner): void {
   if (isInputOfService(runner, signalledReceive?.chan)) reportCut(cell, 'goroutine', false, LEFT_STAGE)
 }
 
-/** Passes a request on to the earlier stages. Stops the first one, which may never look at its signal. */
+/** Passes a request on to the earlier stages. The first one, the **source**, gets the time to finish its job. */
 async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<void> {
   const { cell } = runner
   const core = threadOf(cell)
@@ -210,23 +210,38 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
   while (isAlive(cell) && earlierStages.some(({ status }) => status.version === 0)) await core.sleep(SEND_POLL_MS)
   for (const stream of earlierStages) stream.askToEnd()
   if (earlierStages.some(({ isPrivate }) => isPrivate)) return
+  const stream = output.stream!
+  const isRunning = (): boolean => isAlive(cell) && runner.stopped === undefined
+  const stop = (warning?: string): void => {
+    stream.afterSend = undefined
+    if (!isRunning()) return
+    if (warning !== undefined) cutGoroutine(cell, 'it has not ended on request', warning)
+    else runner.cut(new WorkCut(`${cell.address.id} was asked to end`, { actor: cell.address.id, ran: 'unknown' }))
+    requestStop(cell, false)
+    stream.interruptProducer(runner.stopped)
+  }
+  // A source without its signal would never end. It is between two jobs when it has sent, or waits for its input.
+  const ignoresRequest = (): boolean => !runner.hasSignal && !runner.awaitsGoroutines
+  stream.afterSend = sender => {
+    if (sender !== cell || !isRunning() || !ignoresRequest()) return
+    runner.afterShields(stop)
+    if (runner.stopped !== undefined) throw runner.stopped // its code must not go on to the next job
+  }
+  const inputs = inputsOf(runner)
+  const awaitsInput = (): boolean =>
+    CancelScope.of(cell).has(({ chan, sends }) => sends === false && inputs.includes(chan as Chan))
+  const until = core.platform.now() + SOURCE_LIMIT_MS
+  while (isRunning() && core.platform.now() < until) {
+    // The values of a channel with `overflow` may be dropped, so they are no jobs.
+    if (ignoresRequest() && !runner.shields?.isOpen && (output.overflow !== 'wait' || awaitsInput())) return stop()
+    await core.sleep(SEND_POLL_MS)
+  }
+  if (!isRunning()) return
   await afterCurrentSend(runner)
-  const isReceiving = receivesWithSignal(runner)
-  if (isReceiving) await core.sleep(STAGE_LIMIT_MS).then(() => afterCurrentSend(runner))
   // A stage that drains a producer of its own is not the first.
   const isDraining = runner.produced?.values().some(({ stream }) => stream!.status.isAskedToEnd)
-  if (isDraining || (isReceiving && runner.signalledReceive?.chan.stream?.isPrivate)) return
-  runner.afterShields(() => {
-    if (!isAlive(cell) || runner.stopped !== undefined) return
-    const scope = CancelScope.of(cell)
-    const inputs = inputsOf(runner)
-    const isIdle = [...scope].some(({ chan, sends }) => sends === false && inputs.includes(chan as Chan))
-    if (isReceiving || (inputs.length > 0 && !isIdle)) cutGoroutine(cell, 'it has not ended on request', CUT_STAGE)
-    else runner.cut(new WorkCut(`${cell.address.id} was asked to end`, { actor: cell.address.id, ran: 'unknown' }))
-    scope.lastOutput = output
-    requestStop(cell, false)
-    output.stream!.interruptProducer(runner.stopped)
-  })
+  if (!isDraining && !(receivesWithSignal(runner) && runner.signalledReceive?.chan.stream?.isPrivate))
+    runner.afterShields(() => stop(CUT_SOURCE))
 }
 /** Resolves when the producer's open shields and pending sends have ended, and it has had a moment to return. */
 async function afterCurrentSend(runner: GoroutineRunner): Promise<void> {

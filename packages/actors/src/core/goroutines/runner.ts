@@ -7,6 +7,7 @@
 //   Both reach the goroutines that it has started only when none of its shields is open.
 // - The body then has a grace period to clean up. An error that it throws is not a fault.
 //   Such an error is logged, unless the stop has caused it.
+// - A body that returns ends after the sends that it has not awaited.
 // - A goroutine is never restarted. A supervised one is followed by a new one (supervisor.ts).
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
 //   A supervised one waits for them.
@@ -16,8 +17,10 @@ import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from '../channels/channel.ts'
-import { runOf, type SignalledReceive } from './draining.ts'
+import { runOf, type SignalledReceive, SOURCE_LIMIT_MS } from './draining.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
+import { addSender, failSenders, type GivenChannels } from '../channels/failed-senders.ts'
+import { Wait } from '../channels/waiter.ts'
 import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import {
@@ -150,6 +153,9 @@ export class GoroutineRunner {
   #cancelStallReport: (() => void) | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
+  #given: GivenChannels | undefined = undefined
+  #removeSender: (() => void) | undefined = undefined
+  #askedAt = 0
   #grace: Alarm | undefined = undefined
   #end: AbortController | undefined = undefined
   #resolve!: (value: unknown) => void
@@ -180,6 +186,17 @@ export class GoroutineRunner {
   }
   get awaitsGoroutines(): boolean {
     return this.#started.size > 0 || CancelScope.of(this.cell).has(({ kind }) => kind === 'group')
+  }
+  /** True if the body has read its `ctx.signal`, so that a request to end can reach it. */
+  get hasSignal(): boolean {
+    return this.#bodyAbort !== undefined
+  }
+  /** True while a body that a request has reached may be finishing a job, and waits for no other stage. */
+  get isFinishingJob(): boolean {
+    if (!this.isAskedToEnd || !this.hasSignal || this.awaitsDescendants) return false
+    if (CancelScope.of(this.cell).has(({ kind, sends }) => kind === 'group' || kind === 'task' || sends === false))
+      return false
+    return this.cell.core.platform.now() < this.#askedAt + SOURCE_LIMIT_MS
   }
   get hasBegun(): boolean {
     return this.#state.hasBegun
@@ -214,6 +231,15 @@ export class GoroutineRunner {
     return (this.#end ??= new AbortController()).signal
   }
 
+  /** Counts the goroutine as a sender of the channels among its arguments, until it has ended. */
+  takeSenders(given: GivenChannels): void {
+    const { cell } = this
+    given.delete(End.chanOf((cell.init as Channel[]).at(-1)!))
+    if (given.size === 0) return
+    this.#given = given
+    this.#removeSender = addSender(given, cell, 'here', () => cell.address.id)
+  }
+
   /** Runs the body. Called once the actor has started. */
   begin(): void {
     const { cell } = this
@@ -221,13 +247,14 @@ export class GoroutineRunner {
     const args = cell.init as unknown[]
     cell.init = undefined // The body owns the arguments from now on.
     const mailbox = (this.mailbox = args.pop() as Channel)
+    End.chanOf(mailbox).isMailbox = true // a copy from another thread does not say so
     if (takeOutput(this, args)) {
       this.apply({ type: 'assign', role: 'producer' })
       this.#endRequest = undefined
     }
     this.apply({ type: 'begin' })
     if (cell.parent !== undefined) this.#args = args
-    const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
+    this.#senders = args.filter(arg => arg instanceof Sender)
     if (this.supervised !== undefined) threadOf(cell).closeStages.trackJob(cell, true)
     const run = cell.loaded!.behavior[body]!
     turns.hook(
@@ -237,20 +264,39 @@ export class GoroutineRunner {
         const result = run(threadOf(cell).goContextOf(ctx, this, mailbox), ...args)
         return this.supervised === undefined ? result : this.#withDescendants(result)
       },
-      (thrown, value) => {
-        const error = hasRunDry(this, thrown) ? undefined : thrown
-        this.apply({ type: 'end', exit: this.#exitOf(error) })
-        // The next goroutine goes on with the channels of this one.
-        const restarts = this.supervised?.restarts === true && !this.#givesUp(error)
-        const isContinued = this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined
-        if (error !== undefined && !isContinued) {
-          this.#failCutStreams()
-          producerDied(senders, error)
-        }
-        this.#onBodyEnded(error, value)
-      },
+      (thrown, value) => this.#onTurnEnded(thrown, value),
       Infinity,
     )
+  }
+  #onTurnEnded(thrown: unknown, value: unknown): void {
+    if (thrown === undefined && this.cell.extra!.waits?.isWaiting === true && this.#awaitSends(value)) return
+    const error = hasRunDry(this, thrown) ? undefined : thrown
+    this.apply({ type: 'end', exit: this.#exitOf(error) })
+    // The next goroutine goes on with the channels of this one.
+    const restarts = this.supervised?.restarts === true && !this.#givesUp(error)
+    const isContinued = this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined
+    if (error !== undefined && !isContinued) {
+      this.#failCutStreams()
+      producerDied(this.#senders!, error)
+      const hasFailed = this.hasEndedByItself && !isReaderLeft(error) && !(error instanceof SystemClosed)
+      if (hasFailed && this.#given !== undefined) failSenders(this.#given, this.cell, error)
+    }
+    this.#onBodyEnded(error, value)
+  }
+  /** Goes on until the sends that the body has left waiting have ended. Returns false if there are none. */
+  #awaitSends(value: unknown): boolean {
+    const { cell } = this
+    const sends = [...CancelScope.of(cell)].filter((wait): wait is Wait => wait instanceof Wait && wait.sends)
+    if (sends.length === 0 || this.stopped !== undefined || cell.status !== 'running') return false
+    const sent = Promise.all(sends.map(({ userPromise, chan }) => userPromise!.catch(() => chan.dropped('stopped'))))
+    turns.hook(
+      cell,
+      'body',
+      () => sent,
+      thrown => this.#onTurnEnded(thrown, value),
+      Infinity,
+    )
+    return true
   }
 
   /** Delays the end of a supervised goroutine until its descendants have ended, unless it has failed by itself. */
@@ -360,7 +406,7 @@ export class GoroutineRunner {
     if (this.output && !this.output.status.isAskedToEnd) return this.#askIfSource()
     // A supervised goroutine or a group asks all its descendants directly, and does not know of their starters' shields.
     if (reachesAll && this.#shieldsAbove?.isOpen) return this.#shieldsAbove.afterAll(() => this.askToEnd(reason, true))
-    this.#endRequest ??= reason
+    if (this.#endRequest === undefined) [this.#endRequest, this.#askedAt] = [reason, this.cell.core.platform.now()]
     this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.reportStall())
     this.apply({ type: 'request', reachesAll })
   }
@@ -437,6 +483,7 @@ export class GoroutineRunner {
     this.#cancelRequestLimit?.()
     this.#cancelStallReport?.()
     leaveProducers(this)
+    this.#removeSender?.()
     if (this.supervised !== undefined) threadOf(this.cell).closeStages.trackJob(this.cell, false)
     this.#end?.abort(new TurnEnded(INCARNATION_ENDED))
     const outcome = this.#outcome
@@ -466,7 +513,6 @@ export class GoroutineRunner {
   /** Throws ActorStopped if the goroutine is being stopped, unless the running code is shielded. */
   checkNotStopping(call: 'go' | 'goAll' | 'spawn'): void {
     if (this.stopped === undefined || shieldOf(this.cell) !== undefined) return
-    CancelScope.of(this.cell).noteSeen()
     const { id } = this.cell.address
     throw new ActorStopped(`${call}: ${id} is being stopped, and can start nothing any more outside ctx.shield`, {
       actor: id,

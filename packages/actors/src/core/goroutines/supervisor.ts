@@ -13,7 +13,8 @@ import { findSourceToHost } from '../behaviors/by-name.ts'
 import { allDefined, type BehaviorValue, body, source } from '../behaviors/definition.ts'
 import { withoutQuery } from '../behaviors/evaluations.ts'
 import type { Chan } from '../channels/channel.ts'
-import { type Channel, End, Sender } from '../channels/ends.ts'
+import { addGiven, type Channel, End, Sender } from '../channels/ends.ts'
+import { addSender, type GivenChannels } from '../channels/failed-senders.ts'
 import { failIfAbandoned } from '../channels/moves/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
@@ -102,6 +103,7 @@ export class SupervisedEntry {
   /** The channels of `produce` among the arguments of the goroutine's latest run. */
   producedInputs: Chan[] = []
   cancelBackoff: (() => void) | undefined = undefined
+  removeSender: (() => void) | undefined = undefined
   /** Set if a task waits. Resolves with undefined if the actor moves away first. */
   awaited: PromiseWithResolvers<Outcome | undefined> | undefined = undefined
 
@@ -109,6 +111,14 @@ export class SupervisedEntry {
     this.key = key
     this.name = nameIn(key)
     this.data = data
+    if (data.spec !== undefined) this.listAsSender()
+  }
+  /** Counts the work as a sender of the channels among its arguments, also while it is queued or waits to restart. */
+  listAsSender(): void {
+    const given: GivenChannels = new Map()
+    for (const object of objectsIn(this.data.spec![1])) addGiven(given, object)
+    this.removeSender?.()
+    this.removeSender = addSender(given, this, 'supervised')
   }
   /** A run may learn only after its start that the mailbox was lost with a thread. That is no failure of its own. */
   get restarts(): boolean {
@@ -180,6 +190,7 @@ export class GoroutineSupervisor {
       entry.data.hasNewerArgs = true
     entry.data.spec = spec
     entry.code = code
+    entry.listAsSender()
     // A job that queues itself again would keep a shutdown waiting until its deadline.
     entry.isHeld = this.#core.closeStages.endsJobs && entry !== this.#firstOf(entry.name)
     cell.extra!.touch()
@@ -254,6 +265,7 @@ export class GoroutineSupervisor {
     for (const entry of this.entries.values()) {
       entry.awaited?.resolve(undefined)
       entry.awaited = undefined
+      entry.removeSender?.()
     }
   }
   /** At the end of the actor's incarnation. The runs are its children, and stop as such. */
@@ -387,6 +399,7 @@ export class GoroutineSupervisor {
     else if (!this.#core.phase.isStopping) void Promise.resolve().then(() => this.#startNext(name))
     entry.data = { outcome: outcome ?? stoppedOutcome(this.#cell.address, name), isStopped: data.isStopped }
     entry.cancelBackoff?.()
+    entry.removeSender?.()
     for (const chan of entry.streams.splice(0)) void failIfAbandoned(chan, this.#cell)
     if (!isDeparted(this.#cell)) for (const { stream } of entry.producedInputs) stream!.report({ isKept: false })
     entry.awaited?.resolve(entry.data.outcome)

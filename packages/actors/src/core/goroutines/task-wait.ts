@@ -33,8 +33,7 @@ export class TaskWait extends Promise<unknown> implements WaitNode {
     if (scope === undefined) return super.then(onResult, onError)
     if (!onResult || !onError)
       return new TaskWait(super.then(onResult, onError), this.goroutine, scope) as Promise<A | B>
-    if (scope.reason !== undefined) scope.noteSeen()
-    else if (this.listed === undefined) scope.add(this)
+    if (scope.reason === undefined && this.listed === undefined) scope.add(this)
     return super.then(onResult, onError)
   }
   /** A stop reaches the task too, so the promise settles when that has cleaned up. */

@@ -9,7 +9,8 @@ import type { Address } from '../actors/address.ts'
 import { fromRefusal } from '../values/declared-refusals.ts'
 import { noteUnnamedGoroutine } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
-import { Channel, collectStreams } from '../channels/ends.ts'
+import { Channel, collectChannels } from '../channels/ends.ts'
+import type { GivenChannels } from '../channels/failed-senders.ts'
 import { type Outcome, reportedErrors } from '../channels/stream.ts'
 import {
   ActorFault,
@@ -127,7 +128,9 @@ export function keptArguments(
   { goroutine, args }: GoroutineCall,
   to: Cell | undefined,
 ): unknown[] {
-  const [copies, , inputs] = collectStreams(() => core.copyFor(args, to, `${goroutine.name}: arguments`) as unknown[])
+  const [copies, { inputs }] = collectChannels(
+    () => core.copyFor(args, to, `${goroutine.name}: arguments`) as unknown[],
+  )
   for (const { stream } of inputs) stream!.handOn(true)
   return copies
 }
@@ -172,19 +175,19 @@ export function go(
   what: unknown,
   rest: readonly unknown[],
   anchor?: Address,
-): { task: Task; ended: Promise<unknown> } {
+): { task: Task; ended: Promise<unknown>; given: GivenChannels } {
   const core = threadOf(by)
   const { cell } = by
   const call = parseGoArguments(what, rest)
   const { goroutine, args, options } = call
   core.checkEarlyReply?.(cell, 'go', args)
   const mailbox = newMailbox(by)
-  const { started } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
+  const { started, given } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
   const { outcome } = started
   const task = new Task(core, started, cell, outcome, mailbox)
   cell?.extra?.transactions?.ownTurn()?.started(started.address, task)
   if (cell !== undefined && anchor === undefined) noteUnnamedGoroutine(cell, started.address, args, outcome)
-  return { task, ended: outcome }
+  return { task, ended: outcome, given }
 }
 
 /** Makes the mailbox of a goroutine that `by` starts. Throws SystemClosed. */

@@ -2,8 +2,7 @@
 //
 // Invariant: every thread is a Core (core/thread/core.ts), which implements this interface. So the cast below is safe.
 import type { Address } from '../actors/address.ts'
-import type { Chan } from '../channels/channel.ts'
-import type { Channel } from '../channels/ends.ts'
+import type { ArgumentChannels, Channel } from '../channels/ends.ts'
 import type { FailoverThread } from '../failover/thread.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ScopeOwner } from '../turns/scope-owner.ts'
@@ -22,8 +21,8 @@ import type { SupervisorRequest } from './supervised-task.ts'
  */
 export type ThreadStatus = 'idle' | 'busy' | 'unavailable'
 
-/** A new goroutine, with the channels among its arguments: those on which it can send, and those of `produce` that it reads. */
-export type StartedGoroutine = { readonly started: Started; readonly streams: Chan[]; readonly inputs: Chan[] }
+/** A new goroutine, with the channels among its arguments. */
+export type StartedGoroutine = ArgumentChannels & { readonly started: Started }
 
 export interface GoroutineThread extends FailoverThread {
   readonly core: GoroutineThread

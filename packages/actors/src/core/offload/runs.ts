@@ -168,7 +168,6 @@ export class Offloads {
     const { lifeSignal } = (owner.context ??= owner.core.contextOf(owner, undefined))
     const scope = this.#core.channels.scopeOf(owner)
     if ((!lifeSignal.aborted && scope.turnReason === undefined) || scope === shieldOf(owner)) return scope
-    scope.noteSeen()
     throw scope.turnReason ?? ownerEndedError(name, owner, lifeSignal.reason)
   }
   #addTo(scope: CancelScope, run: Run, turn: Turn | undefined): void {

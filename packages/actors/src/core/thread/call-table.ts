@@ -34,6 +34,7 @@ const NAMES = [
   'moveKeys', 'keyBatch', 'bypass', 'movedKeys',
   'stageInputs', 'stageAtWork', 'stageStalled', 'endService',
   'probeCycle', 'breakCycle', 'passOver',
+  'channelSenders',
 ] as const
 export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES

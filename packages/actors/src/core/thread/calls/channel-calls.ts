@@ -1,4 +1,5 @@
 // The control calls that move and find the homes of channels. Operations on channels have frames of their own.
+import { sendersByKey } from '../../channels/failed-senders.ts'
 import { drainHomes, usedChannels } from '../../channels/moves/drain.ts'
 import { handOver, type HandoverStep, type TakeCall, takeHome } from '../../channels/moves/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../../channels/moves/lookup.ts'
@@ -21,4 +22,5 @@ export const channelCalls = {
   takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
   channelSides: byAll(['thread', 'whole'], (core, key: KeyWire) => holdingsOf(core.channels, keyFromWire(key))),
+  channelSenders: byAll(['thread', 'whole'], (core, key: KeyWire) => sendersByKey(core.channels, keyFromWire(key))),
 }

@@ -1,0 +1,163 @@
+// No reader waits for a sender that has failed: once no goroutine that was given a channel's sender is left, and one of
+// them has thrown, a receive that would wait gets that error.
+//
+// Each thread lists the goroutines that run on it, or that it has started elsewhere. Nothing is sent until one of them
+// throws. The home then asks all its peers for their lists, and asks again whenever a listed goroutine ends.
+//
+// Invariants:
+// - The failure closes nothing. Other code may still send or close, and a new goroutine may take over.
+// - A thread answers behind its values, so the error follows them.
+import type { PackedError } from '../errors.ts'
+import type { ChannelKey } from '../frames/channel-frame.ts'
+import { supports } from '../peers/release.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { Chan } from './channel.ts'
+import type { Channels } from './channels.ts'
+import type { Home } from './home.ts'
+import { keyToWire } from './moves/lookup.ts'
+
+/** The time in which a callback on `task.done` or `goAll` can close the channel, or start another sender. */
+const CALLBACK_GRACE_MS = 20
+
+export interface SenderFailure {
+  readonly error: PackedError
+  /** `pending`: other senders may be left. `final`: receivers get the error. `replaced`: another one has started since. */
+  readonly phase: 'pending' | 'final' | 'replaced'
+  /** True if the goroutine had the whole channel, and was not seen to send. It may have been a reader. */
+  readonly mayBeReader: boolean
+}
+export type SenderEvent = Omit<SenderFailure, 'phase'> | 'started' | 'sent' | 'ended' | 'none left' | 'was a reader'
+
+export function failureAfter(failure: SenderFailure | undefined, event: SenderEvent): SenderFailure | undefined {
+  if (typeof event === 'object') {
+    const keepsFirst = failure !== undefined && failure.phase !== 'replaced' && !failure.mayBeReader
+    return keepsFirst ? failure : { ...event, phase: 'pending' }
+  }
+  if (failure === undefined || event === 'ended') return failure
+  if (event === 'started' || event === 'none left')
+    return { ...failure, phase: event === 'started' ? 'replaced' : 'final' }
+  return event === 'sent' && failure.phase === 'pending' ? failure : undefined
+}
+/** Tells the home of an event. Only a throw is sent for a channel whose senders have not failed. */
+function report(chan: Chan, senderEvent: SenderEvent): void {
+  const { core, proxy, stream } = chan
+  if (typeof senderEvent === 'string' && stream?.status.senderFailure === undefined) return
+  if (chan.closed || stream?.isProduced === true || core.channels.closed !== undefined) return
+  if (proxy === undefined || supports(core.nodes.releaseOf(proxy.entry.homeThread), 'failedSenders'))
+    chan.ensureStream().report({ senderEvent })
+}
+export function reportFailedSender(chan: Chan, error: unknown, mayBeReader = false): void {
+  if (!chan.closed) report(chan, { error: chan.ensureStream().packed(error), mayBeReader })
+}
+
+// ── one thread's goroutines ────────────────────────────────────────────────────────────────────────────────────
+
+/** The channels on which some arguments can send. The flag is true if only a whole `Channel` is among them. */
+export type GivenChannels = Map<Chan, boolean>
+
+export interface GivenSender {
+  /** `undecided`: it has the whole channel, and has not used it. One that receives is a reader from then on. */
+  role: 'undecided' | 'sender' | 'reader'
+  /** `elsewhere`: only the thread where it runs knows its role. `supervised`: the record that outlasts its runs. */
+  readonly kind: 'here' | 'elsewhere' | 'supervised'
+  /** Returns the goroutine's id, or '' if it has none yet. */
+  readonly id: () => string
+}
+
+/** Lists a goroutine at its channels under `key`. Returns the function to call when it has ended. */
+export function addSender(
+  channels: GivenChannels,
+  key: object,
+  kind: GivenSender['kind'],
+  id: GivenSender['id'] = () => '',
+): () => void {
+  for (const [chan, isWhole] of channels)
+    (chan.givenSenders ??= new Map()).set(key, { role: isWhole ? 'undecided' : 'sender', kind, id })
+  return () => {
+    for (const chan of channels.keys()) if (chan.givenSenders!.delete(key)) report(chan, 'ended')
+  }
+}
+/** Makes receivers wait again, as a new goroutine may take the place of one that has failed. */
+export function noteStart(channels: GivenChannels): void {
+  for (const chan of channels.keys()) report(chan, 'started')
+}
+/** Reports that the goroutine `cell` has thrown. Without `cell`, it runs on another thread. */
+export function failSenders(channels: GivenChannels, cell: Cell | undefined, error: unknown): void {
+  for (const [chan, isWhole] of channels) {
+    const role = (cell && chan.givenSenders?.get(cell)?.role) ?? (isWhole ? 'undecided' : 'sender')
+    if (role !== 'reader') reportFailedSender(chan, error, role === 'undecided')
+  }
+}
+
+/** Call this at the first send through an end, and at each while the channel has a failure. Returns true, for the end's flag. */
+export function noteSend(chan: Chan, owner: Cell | undefined): true {
+  if (owner === undefined || !decideRole(chan, owner, 'sender')) chan.hasOtherSender = true
+  if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') report(chan, 'sent')
+  return true
+}
+/** Call this at the first receive through a whole `Channel`. Returns true, for the end's flag. */
+export function noteReceive(chan: Chan, owner: Cell | undefined): true {
+  if (owner !== undefined && decideRole(chan, owner, 'reader')) report(chan, 'ended')
+  return true
+}
+/** Returns false if `owner` is no goroutine that was given the channel. */
+function decideRole({ givenSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
+  const given = givenSenders?.get(owner)
+  if (given === undefined) return false
+  const supervised = owner.extra!.run!.supervised
+  if (given.role !== 'reader') given.role = role
+  const record = supervised && givenSenders!.get(supervised)
+  if (record !== undefined) record.role = given.role
+  return true
+}
+
+// ── the home's question ────────────────────────────────────────────────────────────────────────────────────────
+
+/** `elsewhere` and `readers` have the ids of goroutines. `hasOther`: code besides the listed goroutines has sent. */
+type Senders = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
+const MAY_HAVE_SENDER: Senders = [true, [], [], false]
+
+export const sendersByKey = ({ entries }: Channels, key: ChannelKey): Senders => sendersOf(entries.get(key)?.known)
+
+function sendersOf(chan: Chan | undefined): Senders {
+  // Each copy of a task has the sender of its mailbox.
+  if (chan?.isMailbox === true) return MAY_HAVE_SENDER
+  const [elsewhere, readers]: [string[], string[]] = [[], []]
+  for (const { role, kind, id } of chan?.givenSenders?.values() ?? []) {
+    if (role === 'sender' || (role === 'undecided' && kind === 'here')) return MAY_HAVE_SENDER
+    if (kind !== 'supervised') (kind === 'here' ? readers : elsewhere).push(id())
+  }
+  return [false, elsewhere, readers, chan?.hasOtherSender === true]
+}
+async function askForSenders({ core, chan }: Home, thread: number): Promise<Senders> {
+  if (thread === core.platform.thread) return sendersOf(chan)
+  if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return MAY_HAVE_SENDER
+  // If the thread is lost, the home asks the others again.
+  return (await core.calls.ask(thread, 'channelSenders', keyToWire(chan.key!)).catch(() => MAY_HAVE_SENDER)) as Senders
+}
+
+/** The homes that are asking, with whether anything has changed since they began. */
+const checks = new WeakMap<Home, { isStale: boolean }>()
+
+/** Makes a failure final if no sender is left. Call this whenever a sender, or a peer, has come or gone. */
+export async function checkSenders(home: Home): Promise<void> {
+  const running = checks.get(home)
+  if (running !== undefined) return void (running.isStale = true)
+  const { chan, core } = home
+  const isOpen = (): boolean => chan.home === home && (chan.stream!.status.senderFailure?.phase ?? 'final') !== 'final'
+  const check = { isStale: true }
+  let answers: Senders[] = []
+  checks.set(home, check)
+  while (check.isStale && isOpen()) {
+    check.isStale = false
+    await core.sleep(CALLBACK_GRACE_MS)
+    const threads = [core.platform.thread, ...(home.peers?.all.map(({ thread }) => thread) ?? [])]
+    answers = await Promise.all(threads.map(thread => askForSenders(home, thread)))
+  }
+  checks.delete(home)
+  if (!isOpen()) return
+  const readers = new Set(answers.flatMap(answer => answer[2]))
+  if (chan.stream!.status.senderFailure!.mayBeReader && answers.some(answer => answer[3])) report(chan, 'was a reader')
+  else if (answers.every(([hasSender, elsewhere]) => !hasSender && elsewhere.every(id => readers.has(id))))
+    report(chan, 'none left')
+}
