@@ -43,7 +43,7 @@ export class Directory {
 
   constructor(core: TurnThread) {
     this.#core = core
-    this.atRisk = new Int32Array(1)
+    this.atRisk = core.platform.atRiskWord ?? new Int32Array(1)
     this.#of(core.platform.threads - 1)
   }
 

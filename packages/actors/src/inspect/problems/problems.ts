@@ -158,6 +158,7 @@ function* ofNode({ node, self, state, why, process, threads, links }: NodeRow, v
         'blocked-thread',
         `${name} has been blocked for ${duration(blocked.ms)}, ${describeBlock(blocked)}`,
         subject(thread),
+        'Move long work to run(). Troupe ends no thread whose actors would lose state, unless endBlockedAfter is set.',
       )
     if (heap > HEAP_MARKS.warning)
       yield warning('full-heap', `${name} uses ${percent(heap)} of its heap`, subject(thread))

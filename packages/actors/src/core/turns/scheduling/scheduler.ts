@@ -206,10 +206,6 @@ export class Scheduler {
     }
   }
 
-  clearSuspect(): void {
-    this.hasRun = false
-  }
-
   /** Writes the starting turn's method to shared memory, so that another thread can report where this one is stuck. */
   begins(head: number): void {
     if (head !== this.#published) this.#words[METHOD] = this.#published = head
