@@ -33,6 +33,11 @@ export const worker = behavior(import.meta, {
       if (left > 0) back.tell.bounce(ctx.self, left - 1)
     },
     pipe: (ctx, n: number, ms: number): void => ctx.pipe(pause(ms), 'piped', n),
+    async quit(ctx, n: number): Promise<void> {
+      await pause(5)
+      done.push(n)
+      ctx.stop()
+    },
     piped: (_ctx, n: number): void => void done.push(n),
   },
 })
@@ -46,6 +51,7 @@ export const front = behavior(import.meta, {
       ctx.state.child = ctx.spawn(worker, undefined, { on })
     },
     work: (ctx, n: number): void => ctx.state.child!.tell.work(n),
+    quit: ctx => ctx.stop(),
     bounce: (ctx, _back: Peer, left: number): void => ctx.state.child!.tell.bounce(ctx.self, left),
   },
 })
@@ -53,6 +59,15 @@ export const tally = behavior(import.meta, {
   name: 'tally',
   state: () => ({}),
   handlers: { work: (_ctx, n: number): void => void (done.includes(n) || done.push(n)) },
+})
+
+export const heir = behavior(import.meta, {
+  name: 'heir',
+  state: () => ({}),
+  handlers: {
+    follow: (ctx, ref: Worker): void => ctx.watch(ref, 'ended'),
+    ended: (ctx): Promise<void> => ctx.spawn(worker, undefined, { name: 'chief' }).ask.work(1),
+  },
 })
 
 type Send = (n: number) => void
@@ -252,3 +267,55 @@ describe('stop', () => {
       expect(done.length).toBeLessThan(3)
     }))
 })
+
+describe('ctx.stop()', () => {
+  const HOSTS: Record<string, (sim: Simulation) => Promise<Worker>> = {
+    'a key': async sim => (await sim.spawn(sharded(worker))).at('a'),
+    'a persistent key': async sim => (await sim.spawn(sharded(persistent(worker)))).at('a'),
+    "a pool's member": sim => sim.spawn(pool(worker, { size: 1 })),
+  }
+  test.each(Object.keys(HOSTS))('of %s leaves the waiting and later messages to its successor, in order', host =>
+    simulate(16, async sim => {
+      const ref = await HOSTS[host]!(sim)
+      for (const n of upTo(59)) {
+        if (n % 7 === 0) ref.tell.quit(n)
+        else ref.tell.work(n, 5)
+        if (n > 20) await sim.sleep(sim.random() * 12)
+      }
+      await ref.ask.work(59)
+      expect(done).toEqual(upTo(60))
+    }),
+  )
+  test("lets the actor's children handle their messages", () =>
+    simulate(17, async sim => {
+      const ref = await withChild(sim)
+      upTo(20).forEach(sendTo(ref))
+      await ref.ask.quit()
+      await sim.sleep(3_000)
+      expect(done).toEqual(upTo(20))
+    }))
+  test("frees the actor's name before a watcher hears of its end", async () => {
+    for (const seed of upTo(4)) {
+      done = []
+      await simulateNodes(seed, async cluster => {
+        const chief = await cluster.system('b').spawn(worker, undefined, { name: 'chief', on: node('b') })
+        await (await cluster.system('b').spawn(heir, undefined, { on: node('a') })).ask.follow(chief)
+        await chief.ask.quit(0)
+        await cluster.system('a').sleep(1_000)
+        expect(done).toEqual([0, 1])
+      })
+    }
+  })
+})
+
+test('after SIGTERM, a slow request does not keep the actors from moving in the 10 s that docker stop allows', () =>
+  simulateNodes(18, async cluster => {
+    const leaving = cluster.system('b')
+    await leaving.spawn(worker, undefined, { name: 'chief', on: node('b') })
+    await leaving.leaveOnSignal({ servers: [{ close: () => leaving.sleep(12_000) }] })
+    void leaving.sigterm()
+    await cluster.system('a').sleep(10_000)
+    cluster.kill('b')
+    await cluster.system('a').sleep(10_000)
+    await (await cluster.system('a').lookup(worker, 'chief'))!.ask.work(0)
+  }))

@@ -145,7 +145,7 @@ async function copyNode(by: Sends, site: Site, folder: string, except: readonly 
   try {
     return await copyFrom(reader.with({ deadline: DEADLINE_MS }), name, `${folder}/${name}`, except)
   } finally {
-    await reader.stop().catch(() => {}) // If the reader's node is lost, `copyFrom` has already failed with that error.
+    await reader.stop({ drain: false }).catch(() => {}) // If the reader's node is lost, `copyFrom` has already failed with that error.
   }
 }
 async function copyFrom(

@@ -156,7 +156,7 @@ export class KeyActors {
   /** Stops all actors, and spawns no new ones for held messages. */
   async stopAll(): Promise<void> {
     this.#isClosed = true
-    await Promise.all([...this.#actors.values()].map(({ ref }) => ref.stop()))
+    await Promise.all([...this.#actors.values()].map(({ ref }) => ref.stop({ drain: false })))
   }
   /** Refuses all held messages. Called after the actors have stopped with their host. */
   close(): void {

@@ -164,9 +164,17 @@ declareTraits(shard, {
   internal: true,
   inspection: shardInspection,
   savedKeys,
+  holdKey,
   idleKeys: ({ kept }: State) => kept.keys(),
   expendable: ['report', 'gather', 'gathered', 'sweep'],
 })
+
+/** Returns false if the shard has asked for the end itself. */
+function holdKey({ live }: State, key: string, id: string): boolean {
+  const actor = live.get(key)
+  if (actor?.ending !== false || actor.child.id !== id) return false
+  return (actor.ending = true)
+}
 
 const savesKeysOf = (inner: AnyBehavior): boolean => !isHosted(inner) && hasCheckpoint(inner)
 
@@ -252,8 +260,9 @@ function stopKeyActor(ctx: Ctx, { group }: GroupSettings, key: string, drain: bo
     return refused
   }
   // the shard's watch reports the end of the actor, also if this call fails with the actor's node
-  if (!actor.ending) actor.child.stop({ drain }).catch(() => {})
+  const wasEnding = actor.ending
   actor.ending = true
+  if (!wasEnding) actor.child.stop({ drain }).catch(() => {})
   return gate.hold(ctx, key)
 }
 

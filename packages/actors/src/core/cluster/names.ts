@@ -17,6 +17,7 @@ import { forgetNameAtHub, keepNameAtHub } from './names-at-hub.ts'
 import { NOT_HERE, RegistryClient, type RegistryCall, TAKEN_OVER } from './registry-client.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { withTimeout } from '../timeout.ts'
 import type { ClusterThread } from './thread.ts'
 
 /**
@@ -96,17 +97,15 @@ export class Names {
     // or frees it if the actor has stopped.
     return this.#askMain(call, () => this.#client.call(call).then(() => calls.named(address, name)))
   }
-  /** Releases a name. In a cluster, returns a promise that resolves when other nodes see the name as free. */
+  /** Releases a name. Unless all threads see it as free at once, returns a promise that resolves when they do. */
   release(name: string, address: Address): Promise<void> | undefined {
-    const { calls, threadIds, stalls } = this.#core
+    const { calls, limits, threadIds, stalls } = this.#core
     this.#claiming.delete(address.id)
     forgetNameAtHub(this.#core, address)
     if (this.#isMain) return this.#releaseLocal(name, address)
     const args = [name, refTo(address)]
-    if (threadIds.self === '') {
-      calls.send(0, 'release', args)
-      return undefined
-    }
+    if (threadIds.self === '')
+      return withTimeout(this.#core, limits.askDeadline, calls.ask(0, 'release', args)).then(ignore, ignore)
     const direct = (): Promise<unknown> => this.#client.call({ operation: 'release', args, here: ignore })
     return stalls.unlessMainStalls(calls.ask(0, 'release', args), direct).then(ignore, ignore)
   }

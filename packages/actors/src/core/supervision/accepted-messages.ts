@@ -8,7 +8,7 @@ import type { Cell } from '../turns/cell.ts'
 import { countTurns, hasUsersMessages, isBusy, isRouter, OwedMessages } from '../turns/queues/owed-messages.ts'
 import { openTurns, type Turn } from '../turns/turn.ts'
 import { withTimeout } from '../timeout.ts'
-import { beginStopping } from './lifecycle.ts'
+import { beginStopping, isAlive } from './lifecycle.ts'
 import { CLOSE_GRACE_MS } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 import { roleOf } from './work-rules.ts'
@@ -40,10 +40,10 @@ export class AcceptedMessages {
     await this.#handle(routers)
     return countTurns(routers)
   }
-  /** Waits until the other actors have handled what they have now. Resolves with the number that have moved meanwhile. */
+  /** Waits until the other actors have handled what they have now. Resolves with the number whose messages may be elsewhere. */
   async handle(): Promise<number> {
     const cells = await this.#handle([...this.#core.directory].filter(cell => !isRouter(cell)))
-    return cells.filter(({ status }) => status === 'moved').length
+    return cells.filter(cell => cell.status === 'moved' || (cell.extra!.as !== undefined && !isAlive(cell))).length
   }
   async #handle(cells: readonly Cell[]): Promise<Cell[]> {
     const busy = this.#busyOf(cells)

@@ -28,6 +28,7 @@ import {
 import { expire } from './expired-turns.ts'
 import { decideIdleStop } from './idle.ts'
 import { drainTree, needsDrain } from './orderly-stop.ts'
+import { holdAtRouter, returnToRouter } from './returned-messages.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
 import { noteState } from './state-at-risk.ts'
@@ -36,10 +37,12 @@ import { endLost } from '../turns/work/pipes.ts'
 import { isDefaultPolicy, type SupervisionDecision, supervise } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
+import { withTimeout } from '../timeout.ts'
 import { Alarm } from '../timers.ts'
 import type { Lifecycle } from '../turns/thread.ts'
 import { assertNever } from '../platform.ts'
 import { NO_TURN } from '../turns/current-turn.ts'
+import { managesOwnWork } from '../turns/work/under-way.ts'
 import { takeDormant } from '../turns/work/kept-work.ts'
 import * as turns from '../turns/turns.ts'
 import type { Address } from '../actors/address.ts'
@@ -50,7 +53,7 @@ import { identify, keyOf } from '../actors/keys.ts'
 import { setStatus, statusChange } from '../turns/status.ts'
 
 /** The life cycle operations that core/turns calls. */
-export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestStop }
+export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestStop, stopSelf }
 
 /** Starts a newly spawned actor, or stops one that was asked to stop before it ran. The scheduler calls this. */
 function proceed(cell: Cell): void {
@@ -322,9 +325,11 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   const stop = extra.ensureStop()
   if (done !== undefined) (stop.onStopped ??= []).push(done)
   if (isStopping) return
+  stop.isOwn = false
   if (drains) {
     if (stop.drains || stop.isImmediate) return
     stop.drains = true
+    holdAtRouter(cell)
     return void drainTree(cell).then(() => requestStop(cell, false))
   }
   stop.isImmediate = true
@@ -333,6 +338,30 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   if (cell.status === 'waiting' && cell.state === NO_STATE) beginStopping(cell, 'stopped', undefined)
   // If the actor's handler is running right now, the request is handled when that turn ends.
   else if (cell.turn !== core.spare) core.scheduler.enqueue(cell)
+}
+
+/** Stops the actor after its current turn, for `ctx.stop()`. */
+function stopSelf(cell: Cell): void {
+  // A stop in `started` is a failed start, which must not repeat.
+  const isOwn = cell.status === 'running' && (cell.extra?.stop?.isOwn ?? true)
+  requestStop(cell, false)
+  if (cell.extra?.stop !== undefined) cell.extra.stop.isOwn = isOwn
+}
+
+/** Starts a pool's member afresh in place, so that the messages in and on the way to its mailbox keep their order. */
+function renew(cell: Cell): void {
+  const extra = cell.extra!
+  setStatus(cell, 'waiting')
+  extra.endedIncarnations++
+  extra.stop = extra.pipes = extra.owedReplies = undefined
+  endLife(cell, 'stopped', undefined, () => {
+    if (cell.status !== 'waiting') return
+    runReleases(cell)
+    failDroppedSenders(cell, cell.state)
+    cell.state = NO_STATE
+    if (extra.stop?.isImmediate) return beginStopping(cell, 'stopped', undefined)
+    cell.core.later(0, () => cell.status === 'waiting' && start(cell, 'spawned'))
+  })
 }
 
 /** Like `requestStop`, but resolves when the actor has stopped, or at once if `cell` is undefined. */
@@ -374,7 +403,9 @@ function attend(cell: Cell): boolean {
     if (!inTurn && settling?.holdsTurns() === true) return true
     return extra.leased && !threadOf(cell).leaseGate.allows(cell)
   }
-  if (!inTurn) beginStopping(cell, 'stopped', undefined)
+  if (inTurn) return true
+  if (stop.isOwn && cell.loaded!.mayEnd !== undefined && !cell.core.phase.isStopping) renew(cell)
+  else beginStopping(cell, 'stopped', undefined)
   return true
 }
 
@@ -404,6 +435,7 @@ export function waitForRoom({ id }: Address, cell: Cell | undefined): Promise<vo
 export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   if (cell.status === 'stopping' || cell.status === 'stopped') return
   const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
+  if (cell.extra?.as !== undefined) returnToRouter(cell)
   if (cell.extra !== undefined || cell.turn !== undefined) closeStages.dropped.onStopping(cell)
   if (!phase.isStaying) noteCutHolder(cell, why)
   handoffs.departures.ended(cell)
@@ -523,9 +555,11 @@ function stopChildren(cell: Cell, then: () => void): void {
       core.stop(child, false).then(childStopped, childStopped)
     }
   } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
-  // The drain of the tree has covered all children but those on nodes of 0.8.0.
-  const drains = (child: Address): boolean => extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child)
-  for (const child of children) requestStop(child, false, childStopped)
+  // An actor that stops itself drops only its own mail. The drain of a tree has covered all but nodes of 0.8.0.
+  const isOwn = extra.stop?.isOwn === true && !managesOwnWork(cell)
+  const drains = (child: Address): boolean =>
+    isOwn || (extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child))
+  for (const child of children) requestStop(child, isOwn, childStopped)
   for (const child of away) core.stop(child, drains(child)).then(childStopped, childStopped)
 }
 
@@ -553,33 +587,41 @@ function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError
   }
 }
 
+/** An actor has ended only once its name is free, so that whoever reacts to its end can take the name. */
+function releaseName(cell: Cell, name: string, then: () => void): void {
+  const core = threadOf(cell)
+  const extra = cell.extra!
+  extra.name = undefined
+  const freed = core.names.release(name, cell.address)
+  if (freed === undefined || core.phase.isStopping || core.phase.isRetired) return then()
+  // A registry that is out of reach must not hold up watchers for long. Only the callers of `stop` go on waiting.
+  const callers = extra.stop?.onStopped?.splice(0)
+  if (callers !== undefined) extra.stop!.onStopped!.push(() => void freed.then(() => callers.forEach(done => done())))
+  void withTimeout(core, core.limits.askDeadline, freed).then(then)
+}
+
 function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   const core = threadOf(cell)
-  const { address, extra } = cell
+  const { extra } = cell
   const rare = extra?.hasRareFields === true ? extra : undefined
   if (rare?.deferredReleases !== undefined) runReleases(cell)
+  if (rare?.name !== undefined) return releaseName(cell, rare.name, finisher(cell, why, error))
   setStatus(cell, 'stopped')
   failDroppedSenders(cell, cell.state === NO_STATE ? extra?.previousState : cell.state)
   turns.endContext(cell)
   extra?.feed?.end()
   core.removed(cell)
-  const freed = rare?.name === undefined ? undefined : core.names.release(rare.name, address)
   if (cell.parent !== undefined) core.calls.childGone(cell.parent, cell)
   deathWatch.notifyWatchers(cell, why, error)
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
   rare?.run?.finish(error)
   if (rare?.onRoom !== undefined) for (const done of rare.onRoom) done(error ?? stoppedError(cell, 'no'))
-  if (extra?.stop?.onStopped !== undefined) confirmStop(cell, extra.stop.onStopped, freed)
+  if (extra?.stop?.onStopped !== undefined) confirmStop(cell, extra.stop.onStopped)
 }
 
-/** Resolves the callers of `stop` once the stopped actor's name is free and its last messages are sent. */
-function confirmStop(cell: Cell, callbacks: readonly (() => void)[], freed: Promise<void> | undefined): void {
-  const stopped = (): void => {
-    for (const done of callbacks) done()
-  }
-  const sent = (): void => threadOf(cell).handoffs.senders.afterHeld(cell, stopped)
-  if (freed === undefined) sent()
-  else void freed.then(sent)
+/** Resolves the callers of `stop` once the stopped actor's last messages are sent. */
+function confirmStop(cell: Cell, callbacks: readonly (() => void)[]): void {
+  threadOf(cell).handoffs.senders.afterHeld(cell, () => callbacks.forEach(done => done()))
 }
 
 function stoppedError({ address: { id } }: Cell, ran: Ran): TroupeError {

@@ -115,6 +115,7 @@ export interface Lifecycle {
   expire(cell: Cell, turn: Turn): void
   /** Handles pending control requests, such as a stop or a move. Returns true if no turn may start now. */
   attend(cell: Cell): boolean
-  /** Stops the actor after its current turn, or with `drain` after its mailbox is empty. Then calls `done`. */
+  /** Stops the actor after its current turn, or with `drain` after its messages. Then calls `done`. */
   requestStop(cell: Cell, drain: boolean, done?: () => void): void
+  stopSelf(cell: Cell): void
 }

@@ -6,6 +6,7 @@
 // - The sequence ends by the deadline. A stage that hangs or fails leaves time for the later ones.
 // - The exit code is 0 only if no stage has failed or was cut off, no job or step was cut, the deadline has cost no actor
 //   its state, and no other node still needs this one's disk.
+// - Slow requests do not hold up the moves, because a platform may kill the process before the deadline.
 // - An expulsion skips to the close, because no other node answers any more.
 import { once } from 'node:events'
 import type { Server } from 'node:net'
@@ -59,6 +60,8 @@ export interface ExitingProcess {
 
 /** Below the 30 s that Kubernetes, ECS and Heroku allow. */
 const DEFAULT_DEADLINE_MS = 25_000
+/** After this time, actors move although requests still run. `docker stop` kills a process after 10 s. */
+const REQUESTS_ALONE_MS = 1_000
 const MAX_DEADLINE_MS = 2 ** 31 - 1
 const CLOSED_EARLY =
   'close() was called during the shutdown, so actors that had not moved have ended. leaveOnSignal closes the system itself: remove that call'
@@ -119,12 +122,17 @@ export class ExitSequence {
     const { setUp } = this.#process
     if (setUp !== undefined)
       await this.#stage('waiting for the set-up', this.#times.requestsMs, () => this.#whileMember(() => setUp))
+    const cancelMoves = this.#process.later(REQUESTS_ALONE_MS, () => {
+      // The leave moves what is left, and reports what fails.
+      if (this.#system.hasOtherNodes()) shutdown.drain({ deadline: this.#times.movesMs }).catch(() => {})
+    })
     await this.#stage(
       'ending the requests',
       this.#times.requestsMs,
       () => this.#whileMember(() => this.#endRequests()),
       "raise the deadline, or end your own streams and WebSockets in a close() that you list in 'servers' of leaveOnSignal or actors.start",
     )
+    cancelMoves()
     if (shutdown.cluster === undefined || wasClosing) return
     await this.#stage('leaving the cluster', this.#times.leaveLimitMs, () => this.#whileMember(() => this.#handOver()))
   }

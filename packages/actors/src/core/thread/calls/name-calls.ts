@@ -31,7 +31,9 @@ export const nameCalls = {
    * Checks that a named actor is still running: confirms its name in the name registry if so, and otherwise frees it.
    */
   named: byAll(['ref', 'text'], (core, [ref, name]: [ActorRef, string]) => {
-    if (isAlive(cellOf(core, ref))) core.names.confirm(name, ref.address)
+    const cell = cellOf(core, ref)
+    // A stopping actor has its name until its hook has ended.
+    if (cell?.extra?.name !== undefined || isAlive(cell)) core.names.confirm(name, ref.address)
     else void core.names.release(name, ref.address)
   }),
   /** Sent by the cluster's registry of actor names while it still waits for this process to list its named actors. */

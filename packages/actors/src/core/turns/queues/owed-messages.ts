@@ -36,7 +36,7 @@ export function isBusy(cell: Cell): boolean {
   if ((cell.mailbox ?? cell.turn ?? cell.extra) === undefined || isGone(cell)) return false
   const hasWork =
     waitingIn(cell).some(count => count > 0) ||
-    openTurns(cell).some(turn => !isOfTimer(turn)) ||
+    (cell.status !== 'waiting' && openTurns(cell).some(turn => !isOfTimer(turn))) ||
     heldBy(cell) > 0 ||
     cell.extra?.transactions?.isStored === false ||
     awaitsPipe(cell)
