@@ -149,8 +149,6 @@ export class LoadedBehavior {
   readonly mayEnd: MayEnd | undefined
   /** How many first states may still pass unchecked (core/groups/first-states.ts). */
   statesUntilCheck = 0
-  /** How many more states are moved or saved before one is checked (core/groups/state-copies.ts). */
-  copiesUntilCheck = 0
 
   constructor(core: BehaviorThread, protocol: Protocol, behavior: BehaviorValue) {
     this.protocol = protocol
