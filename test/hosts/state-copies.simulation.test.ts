@@ -56,7 +56,7 @@ const cartWith = (more: object = {}): any =>
       },
       change: (ctx, name: string) => void CHANGES[name]!(ctx.state, ctx as never),
       kept: ({ state }) => ['constructor' in state['groups'][0], state['ref'].limits?.deadline],
-      hang: () => new Promise(() => {}),
+      hang: ctx => ctx.sleep(1e6),
       fields: ({ state }) => Object.keys(state),
     },
     ...more,
