@@ -141,19 +141,19 @@ const CALLS: Call[] = [
   ['a', 'take', 8],
 ]
 const REUSED = 'idempotency-key-reused'
-const BY_REF = { replies: [5, 5, 5, 'empty', 10, 'empty'], warnings: 1, sum: 10 }
-const BY_DOOR = { replies: BY_REF.replies.with(2, REUSED), warnings: 0, sum: 10 }
+const ASKED = { replies: [5, 5, REUSED, 'empty', 10, 'empty'], warnings: 0, sum: 10 }
 const NO_REPLIES = CALLS.map((): unknown => undefined)
+const TOLD = { replies: NO_REPLIES, warnings: 1, sum: 10 }
 const WAYS: [string, Way, object][] = [
-  ['an ask', asking, BY_REF],
-  ['an ask with a caller', (system, to) => asking(system, to.with({ caller: user('ann') })), BY_REF],
-  ['a forward', forwarding, BY_REF],
-  ['a tell', telling, { ...BY_REF, replies: NO_REPLIES }],
-  ["a persistent actor's tell", storing, { ...BY_REF, replies: NO_REPLIES }],
-  ['one door', throughDoor(''), BY_DOOR],
-  ['the client', throughClient, BY_DOOR],
-  ['several doors', throughNewDoors(''), BY_DOOR],
-  ['tells at several doors', throughNewDoors('?tell'), { ...BY_DOOR, replies: NO_REPLIES.with(2, REUSED) }],
+  ['an ask', asking, ASKED],
+  ['an ask with a caller', (system, to) => asking(system, to.with({ caller: user('ann') })), ASKED],
+  ['a forward', forwarding, ASKED],
+  ['a tell', telling, TOLD],
+  ["a persistent actor's tell", storing, TOLD],
+  ['one door', throughDoor(''), ASKED],
+  ['the client', throughClient, ASKED],
+  ['several doors', throughNewDoors(''), ASKED],
+  ['tells at several doors', throughNewDoors('?tell'), { ...ASKED, replies: NO_REPLIES.with(2, REUSED) }],
 ]
 
 function codeOf(error: unknown): string {
@@ -211,7 +211,7 @@ describe.each(Object.entries(WITH_KEYS))('%s', (host, open) => {
 
 test.each(Object.entries(WITHOUT_KEYS))('%s: a door remembers calls, and a ref refuses a key', (_, open) =>
   withTill(open, async (system, to) => {
-    expect(await outcomeOf(system, to, throughDoor(''))).toEqual(BY_DOOR)
+    expect(await outcomeOf(system, to, throughDoor(''))).toEqual(ASKED)
     expect(() => to.with({ idempotencyKey: 'a' })).toThrow('would run a repeated call again')
   }),
 )

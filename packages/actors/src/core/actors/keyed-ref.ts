@@ -196,7 +196,7 @@ export class RoutedRef extends ActorRef {
     if (recorded !== undefined) return recorded.tell(this, name, args)
     if (this.group.core.divertsTell?.(this, name, MANY_ARGUMENTS, args) === true) return
     if (!this.#isKeyedOrStored) return this.#tell(name, args)
-    const call = this.#withIdempotencyKey(name, args)
+    const call = this.#withIdempotencyKey(name, args, false)
     if (!this.#storeTell(this.owner, ...call)) this.#tell(...call)
   }
   /**
@@ -208,7 +208,11 @@ export class RoutedRef extends ActorRef {
     const sender = owner ?? (spare.ended ? undefined : spare.cell)
     return this.protocol.isPersistent && sender?.extra?.transactions?.storeTell(this, name, args) === true
   }
-  #withIdempotencyKey(name: string, args: readonly unknown[]): [name: string, args: readonly unknown[]] {
+  #withIdempotencyKey(
+    name: string,
+    args: readonly unknown[],
+    isAsk: boolean,
+  ): [name: string, args: readonly unknown[]] {
     const key = this.limits?.idempotencyKey
     if (key === undefined || name === HOST_KEY || isRetriedMethod(name)) return [name, args]
     const isIdempotent = this.protocol.idempotent.has(handlerIn(name))
@@ -222,12 +226,13 @@ export class RoutedRef extends ActorRef {
         idempotencyKey: key,
       })
     const age = isIdempotent ? undefined : terms?.age
-    const callKey = { key, ...terms, age, softDigest: digestOf(this.group.core, args) }
+    const digest = digestOf(this.group.core, args)
+    const callKey = { key, ...terms, age, softDigest: digest, ...(isAsk && terms === undefined && { digest }) }
     const [method, ...keyed] = writeCall({ handler: name, args, key: callKey })
     return [method, keyed]
   }
   override askUnknown(name: string, args: readonly unknown[]): Promise<unknown> {
-    if (this.limits?.idempotencyKey !== undefined) return this.#askOnce(...this.#withIdempotencyKey(name, args))
+    if (this.limits?.idempotencyKey !== undefined) return this.#askOnce(...this.#withIdempotencyKey(name, args, true))
     return this.protocol.idempotent.has(handlerIn(name)) ? this.#askWithRetry(name, args) : this.#askKey(name, args)
   }
   #askOnce(name: string, args: readonly unknown[]): Promise<unknown> {
@@ -258,7 +263,7 @@ export class RoutedRef extends ActorRef {
   }
   override sendForward(owner: LiveActor, from: From, asked: boolean, name: string, args: readonly unknown[]): void {
     if (this.#isKeyedOrStored) {
-      ;[name, args] = this.#withIdempotencyKey(name, args)
+      ;[name, args] = this.#withIdempotencyKey(name, args, asked)
       if (!asked && this.#storeTell(owner, name, args)) return
     }
     const { core } = this.group
