@@ -30,6 +30,10 @@ const PAYLOAD_RESERVE_BYTES = 16 * 1024
  * JetStream domain, where a message may pass through a server with a smaller `max_payload`.
  */
 const BATCH_BYTES = { local: 256 * 1024, domain: 32 * 1024 } as const
+/** The replicas of a new stream on a cluster of servers. */
+const REPLICAS = 3
+/** JetStream's error codes for "no suitable peers", "insufficient resources" and "not clustered". */
+const NO_ROOM_FOR_REPLICAS: ReadonlySet<unknown> = new Set([10_005, 10_023, 10_074])
 
 /**
  * Returns true if the replicas of a stream may diverge on this server version. There, each replica checks the expected
@@ -229,12 +233,27 @@ export class Streams {
     const { streams } = this.#manager
     const { config } = await this.#request(() => streams.info(name)).catch((error: Error) => {
       if (error.name !== 'StreamNotFoundError') throw error
-      return this.#request(() => streams.add({ name, subjects: [`${subject}.>`] }))
+      return this.#create(name, [`${subject}.>`])
     })
     if (config.num_replicas > 1) this.#checkServer(name)
     const maxMessage = config.max_msg_size > 0 ? config.max_msg_size : Infinity
     this.#known.set(name, maxMessage)
     return maxMessage
+  }
+  /** A cluster that has too few servers for the replicas keeps one copy. */
+  async #create(name: string, subjects: string[]): Promise<StreamInfo> {
+    const add = (num_replicas: number): Promise<StreamInfo> =>
+      this.#request(() => this.#manager.streams.add({ name, subjects, num_replicas }))
+    const { cluster, version = '' } = this.#nc.info ?? {}
+    if (cluster === undefined || replicasMayDiverge(version)) return await add(1)
+    return await add(REPLICAS).catch(async (error: Error & { code?: number }) => {
+      if (!NO_ROOM_FOR_REPLICAS.has(error.code)) throw error
+      const info = await add(1)
+      this.#deps.warn(
+        `stream ${name} is kept on one server, as NATS has refused ${REPLICAS} replicas: ${error.message}`,
+      )
+      return info
+    })
   }
   #checkServer(stream: string): void {
     const { version = '' } = this.#nc.info ?? {}
