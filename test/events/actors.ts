@@ -1,5 +1,5 @@
 // Actors that emit and read notes of any size.
-import { behavior, event } from '@troupe/actors'
+import { behavior, event, Refusal } from '@troupe/actors'
 import { jetstream, reader } from '@troupe/actors/nats'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 
@@ -29,13 +29,14 @@ export const mergingAuthor = behavior(import.meta, {
   },
 })
 
-/** Keeps `name`, or `name:length` of a padded note. It fails on names that start with `bad` until it is mended. */
+/** Keeps `name`, or `name:length` of a padded note. It refuses names that start with `bad` until it is mended. */
 export const archive = behavior(import.meta, {
   name: 'archive',
   state: () => ({ notes: [] as string[], isMended: false }),
   handlers: {
     keep({ state }, note: string): void {
-      if (note.startsWith('bad') && !state.isMended) throw new Error(`cannot keep ${note.slice(0, 5_000)}`)
+      if (note.startsWith('bad') && !state.isMended)
+        throw new Refusal('bad', undefined, { message: `cannot keep ${note.slice(0, 5_000)}` })
       const dot = note.indexOf('.')
       state.notes.push(dot < 0 ? note : `${note.slice(0, dot)}:${note.length}`)
     },

@@ -1,5 +1,6 @@
 // Delivers the events of a stream to one reader (reader.ts), in order. The feeder asks the reader for its position, and
-// sends the messages from there with `~read`. An event that fails a few times goes to the stream of unhandled events.
+// sends the messages from there with `~read`. An event that fails is retried, and holds up the later ones. One that no
+// retry can mend goes to the stream of unhandled events.
 //
 // Invariants:
 // - Only the reader stores its position, and advances it in the turn that handles an event. So several feeders may
@@ -55,7 +56,7 @@ export interface EventFailureWire {
   readonly number: string
   readonly error: string
   readonly event: Uint8Array
-  /** True if a retry would fail again, as in a deterministic replica. */
+  /** True if the event must not be retried: its handler has refused it, is a replica's, or cannot be taken back. */
   readonly isFinal: boolean
 }
 /** The record of an event in the stream of unhandled events. It is stored, so the names are fixed. */
@@ -85,10 +86,9 @@ export interface EventReferenceWire {
 const MAX_ERROR_CHARS = 500
 /** How long a report of a reader's lag waits for JetStream. */
 const REPORT_TIMEOUT_MS = 500
-/** How often an event is delivered before it is recorded as unhandled. */
-const MAX_ATTEMPTS = 5
 /** The delay before the second attempt. It doubles with each further one. */
 const RETRY_DELAY_MS = 100
+const MAX_RETRY_DELAY_MS = 60_000
 /** How long an event-delivery task pauses when it finds that another one serves the same subscribing actor. */
 const STANDBY_DELAY_MS = 1_000
 /**
@@ -107,6 +107,7 @@ export class Feeder {
   readonly #open: () => Promise<Streams>
   readonly #pack: (value: unknown) => Uint8Array
   readonly #log: (text: string) => void
+  readonly #failures: FailureLog
   readonly #retries: Retries
   readonly #losses: ReadInterruptions = { seq: 0, count: 0 }
   readonly #ending = new AbortController()
@@ -140,7 +141,8 @@ export class Feeder {
     this.#open = open
     this.#pack = pack
     this.#log = log
-    this.#retries = new Retries(new FailureLog(log), request.from === undefined ? GRACE_MS.own : GRACE_MS.other)
+    this.#failures = new FailureLog(log)
+    this.#retries = new Retries(this.#failures, request.from === undefined ? GRACE_MS.own : GRACE_MS.other)
   }
   end(): void {
     this.#isStopped = true
@@ -232,11 +234,13 @@ export class Feeder {
     const wasOmitted = 'reason' in message
     this.#tries = number === this.#failing ? this.#tries + 1 : 1
     this.#failing = number
-    if (this.#tries < MAX_ATTEMPTS && !isFinal && !wasOmitted) {
-      await sleep(backoffMs(RETRY_DELAY_MS, this.#tries - 1), undefined, { ref: false })
+    const { reader, handler, from } = this.#request
+    if (!isFinal && !wasOmitted) {
+      const text = `${reader.id}.${handler} has failed on event ${number}, which is tried again and holds up later ones`
+      this.#failures.report(`${text}: ${failed.error}`, performance.now())
+      await sleep(backoffMs(RETRY_DELAY_MS, this.#tries - 1, MAX_RETRY_DELAY_MS), undefined, { ref: false })
       return undefined
     }
-    const { reader, handler, from } = this.#request
     const error = wasOmitted ? message.reason : failed.error
     const record: UnhandledRecordWire = { ...failed, error, reader, handler, from, time: Date.now() }
     const limit = await streams.ensure(this.#unhandled)

@@ -4,25 +4,26 @@
 // - The position in the stream is part of the actor's state, and advances in the turn that handles the event. So an
 //   actor whose state survives resumes, one with a fresh state starts at the first event, and state and position always
 //   agree.
-// - An error in a handler is no fault of the actor. The handler's emitted events are discarded, and the feeder
+// - An error in a handler is no fault of the actor. The attempt is taken back (attempt.ts), and the feeder
 //   (feeder.ts) retries the event, or records it as unhandled.
 // - If the stream is deleted, its replacement is read from the first event on.
 // - Each source cluster has its own position, under a name such as `bill@berlin`.
 import type { Behavior } from '../api/behavior.ts'
 import type { EventKind } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
-import { type AnyWrapper, inside, outside, wrapped } from '../api/wrapper.ts'
+import { type AnyWrapper, outside, wrapped } from '../api/wrapper.ts'
 import { checkOptions } from '../client/check-options.ts'
 import { type BehaviorValue, define, remake, remaking, type Wrap } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { opened } from '../core/context/opening.ts'
 import { scopeOwner } from '../core/turns/scope-owner.ts'
-import { InvalidCall, describeValue, messageOf } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import { defaultLimits } from '../core/platform.ts'
 import { isPromise } from '../core/turns/turn.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import type { Sends } from '../hosting/host.ts'
 import { unseal } from '../hosting/recording/recorded.ts'
+import { Attempt } from './attempt.ts'
 import { eventsOf, FEED, jetstream } from './event-store.ts'
 import { type ReadProgressWire, READ, RETRY, type FeedRequestWire } from './feeder.ts'
 import type { StreamPosition } from './position.ts'
@@ -193,14 +194,11 @@ class ReadTurn {
         this.#advance()
         continue
       }
-      const undo = createRollback(this.#ctx)
-      const failed = (error: unknown): ReadProgressWire => {
-        undo()
-        const failed = { number, error: messageOf(error), event, isFinal: this.#ctx.synchronous }
-        return this.#progress({ failed })
-      }
+      const attempt = new Attempt(this.#inner, this.#ctx, handlerFor(this.#inner, this.#handler))
+      const failed = (error: unknown): ReadProgressWire =>
+        this.#progress({ failed: { number, event, ...attempt.takeBack(error) } })
       try {
-        const result = call(this.#inner, this.#ctx, this.#handler, event)
+        const result = attempt.run(event)
         if (isPromise(result))
           return result.then(() => {
             this.#advance()
@@ -267,36 +265,20 @@ function retry(
   const aside = readerStateOf(ctx).aside[handler] ?? []
   const at = aside.indexOf(number)
   if (at < 0) return undefined
-  const undo = createRollback(ctx)
-  const failed = (error: unknown): string => {
-    undo()
-    return messageOf(error)
-  }
+  const attempt = new Attempt(inner, ctx, handlerFor(inner, handler))
+  const failed = (error: unknown): string => attempt.takeBack(error).error
   const handled = (): void => void aside.splice(aside.indexOf(number), 1)
   if (event === undefined) return handled()
   try {
-    const result = call(inner, ctx, handler, event)
+    const result = attempt.run(event)
     return isPromise(result) ? result.then(handled, failed) : handled()
   } catch (error) {
     return failed(error)
   }
 }
 
-function call({ handlers }: BehaviorValue, ctx: Context, name: string, bytes: Uint8Array): unknown {
-  const handler = Object.hasOwn(handlers, name) ? name : withoutCluster(name)
-  return handlers[handler]!(inside(ctx), unseal(ctx as unknown as Sends, { bytes }))
-}
-/**
- * Returns a function that discards the events which the turn emits from now on. For a persistent actor, it takes back all
- * that the turn does from now on.
- */
-function createRollback(ctx: Context): () => void {
-  const cell = ctx[scopeOwner]()
-  if (cell.extra?.transactions !== undefined) return cell.extra.transactions.savepoint()
-  const { turn } = ctx
-  const count = cell.extra?.feed?.count(turn) ?? 0
-  return () => cell.extra?.feed?.discard(turn, count)
-}
+const handlerFor = ({ handlers }: BehaviorValue, name: string): string =>
+  Object.hasOwn(handlers, name) ? name : withoutCluster(name)
 const now = (ctx: Context): number => ctx[scopeOwner]().core.platform.now()
 
 // ── what users write ────────────────────────────────────────────────────────────────────────────────────────────

@@ -33,13 +33,12 @@ describe.skipIf(!hasNats)('durable events', { timeout: 120_000 }, () => {
     return system.on('log', ({ text }) => lines.push(text)).on('fault', () => {})
   }
 
-  test('that cannot be handled are put aside, and can be put back', async () => {
+  test('that are refused are put aside, and can be put back', async () => {
     const system = await start('aside')
     const [ear, one] = await Promise.all([system.spawn(hearing, [2, 4]), system.spawn(teller)])
     const behind = await system.spawn(hearingPassed)
     await one.ask.tell(5)
     await expect.poll(() => ear.ask.heard()).toEqual([1, 3, 5])
-    expect(await ear.ask.tries()).toBe(10)
     expect(lines[0]).toMatch(/hear could not handle event 1\.2, which is put aside: 2 is bad$/)
     const [aside, other] = await Array.fromAsync(unhandled(system, counted))
     expect(aside).toMatchObject({ number: '1.2', error: '2 is bad', data: 2, handler: 'hear' })

@@ -1,7 +1,7 @@
 // Durable events on a real NATS server: what a turn emits is stored before anybody hears that it has ended, and readers
 // get it once and in order. What happens when something fails is in durable-faults.processes.long.test.ts.
-import { behavior, createSystem, event, type System } from '@troupe/actors'
-import { jetstream, nats, reader } from '@troupe/actors/nats'
+import { behavior, createSystem, event, refusal, type System } from '@troupe/actors'
+import { jetstream, nats, reader, unhandled } from '@troupe/actors/nats'
 import { assertDeterministic, simulate } from '@troupe/actors/testing'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { computing, counted, hearing, hearingSlowly, listener, loop, teller } from '../fixtures/durable-events.ts'
@@ -32,6 +32,42 @@ describe.skipIf(!hasNats)('durable events', () => {
     await expect.poll(() => late.ask.heard()).toEqual(upTo(46))
     await expect.poll(() => slow.ask.heard()).toEqual(upTo(46))
     expect(followed).toEqual(upTo(46))
+  })
+
+  test('that fail are retried on the earlier state and hold up later ones, unless they are refused', async () => {
+    const paid = event<number>('paid', { durable: jetstream })
+    const failures = { plain: 5, awaiting: 2, idempotent: 2, uncopyable: 1 }
+    const ledger = (name: keyof typeof failures) => {
+      const book = ({ state }: { state: { booked: Map<number, number> } }, amount: number): void => {
+        state.booked.set(amount, name === 'idempotent' ? 1 : (state.booked.get(amount) ?? 0) + 1)
+        if (amount === 2 && failures[name]-- > 0) throw new Error('503')
+        if (amount === 3) throw refusal('void')()
+      }
+      const books = behavior(import.meta, {
+        name,
+        state: () => ({ booked: new Map<number, number>(), ...(name === 'uncopyable' && { format: () => '' }) }),
+        handlers: {
+          book: (ctx, amount: number) =>
+            name === 'awaiting' ? Promise.resolve().then(() => book(ctx, amount)) : book(ctx, amount),
+          booked: ctx => [...ctx.state.booked].join(' '),
+        },
+        options: { book: { idempotent: name === 'idempotent' } },
+      })
+      return system.spawn(reader(books, { book: paid }))
+    }
+    const till = behavior(import.meta, {
+      name: 'till',
+      state: () => ({}),
+      handlers: { pay: ctx => upTo(4).forEach(amount => paid.emit(ctx, amount)) },
+    })
+    await (await system.on('log', () => {}).spawn(till)).ask.pay()
+    const ledgers = await Promise.all((['plain', 'awaiting', 'idempotent', 'uncopyable'] as const).map(ledger))
+    await expect
+      .poll(() => Promise.all(ledgers.map(one => one.ask.booked())), { timeout: 20_000 })
+      .toEqual(['1,1 2,1 4,1', '1,1 2,1 4,1', '1,1 2,1 3,1 4,1', '1,1 2,1 3,1 4,1'])
+    const aside = await Array.fromAsync(unhandled(system, paid))
+    expect(aside.map(({ data }) => data).toSorted((a, b) => a - b)).toEqual([2, 3, 3, 3, 3])
+    expect(aside.find(({ data }) => data === 2)!.error).toMatch(/^503; the state cannot be restored: state\.format/)
   })
 
   test('can be read in another cluster', async () => {

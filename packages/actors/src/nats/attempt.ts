@@ -1,0 +1,85 @@
+// One attempt of a reader at one event, which is taken back if it fails.
+//
+// Invariants:
+// - The events that a failed attempt has emitted are discarded. A persistent reader takes back all else, too, and a plain
+//   one its state.
+// - An event is tried again only on the state that it had met before, or if its handler is idempotent.
+import { inside } from '../api/wrapper.ts'
+import { type BehaviorValue, plainOf } from '../core/behaviors/definition.ts'
+import type { Context } from '../core/context/context.ts'
+import { messageOf } from '../core/errors.ts'
+import { scopeOwner } from '../core/turns/scope-owner.ts'
+import { isPromise } from '../core/turns/turn.ts'
+import { toRefusal } from '../core/values/declared-refusals.ts'
+import type { Sends } from '../hosting/host.ts'
+import { unseal } from '../hosting/recording/recorded.ts'
+import { isOwnAnswer } from '../persistent/errors.ts'
+import type { EventFailureWire } from './feeder.ts'
+
+export class Attempt {
+  readonly #inner: BehaviorValue
+  readonly #ctx: Context
+  readonly #handler: string
+  /** Throws if the state cannot be restored. */
+  readonly #undo: () => void
+  #isDecoded = false
+  #hasAwaited = false
+
+  constructor(inner: BehaviorValue, ctx: Context, handler: string) {
+    this.#inner = inner
+    this.#ctx = ctx
+    this.#handler = handler
+    this.#undo = ctx[scopeOwner]().extra?.transactions?.savepoint() ?? this.#savepointInMemory()
+  }
+
+  /** Returns or throws as the handler does. */
+  run(bytes: Uint8Array): unknown {
+    const ctx = this.#ctx
+    const event = unseal(ctx as unknown as Sends, { bytes })
+    this.#isDecoded = true
+    const result = this.#inner.handlers[this.#handler]!(inside(ctx), event)
+    this.#hasAwaited = isPromise(result)
+    return result
+  }
+
+  /** Takes the attempt back, and says whether another one may succeed. */
+  takeBack(error: unknown): Pick<EventFailureWire, 'error' | 'isFinal'> {
+    try {
+      this.#undo()
+    } catch (why) {
+      const advice = `To have events retried, make '${this.#handler}' idempotent, and declare it so`
+      return { error: `${messageOf(error)}; the state cannot be restored: ${messageOf(why)}. ${advice}`, isFinal: true }
+    }
+    const isFinal = !this.#isDecoded || this.#ctx.synchronous || isOwnAnswer(toRefusal(error))
+    return { error: messageOf(error), isFinal }
+  }
+
+  #savepointInMemory(): () => void {
+    const { turn, synchronous } = this.#ctx
+    const cell = this.#ctx[scopeOwner]()
+    const emitted = cell.extra?.feed?.count(turn) ?? 0
+    const rules = this.#inner.options?.[this.#handler]
+    // A replica does not retry.
+    const restore = synchronous || rules?.idempotent || rules?.readonly ? undefined : this.#copyState()
+    return () => {
+      cell.extra?.feed?.discard(turn, emitted)
+      restore?.()
+    }
+  }
+  /** Returns a function that puts the copy in place of the state, or throws why it cannot. */
+  #copyState(): () => void {
+    const [inner, ctx, cell] = [this.#inner, inside(this.#ctx), this.#ctx[scopeOwner]()]
+    try {
+      const plain = cell.core.copyFor(plainOf(inner, ctx.state), cell, 'state')
+      return () => {
+        if (this.#hasAwaited && Object.values(inner.options ?? {}).some(rules => rules?.interleave && !rules.readonly))
+          throw new Error('an interleaving handler may have changed it meanwhile')
+        ctx.state = inner.restore === undefined ? plain : inner.restore(plain)
+      }
+    } catch (error) {
+      return () => {
+        throw error
+      }
+    }
+  }
+}
