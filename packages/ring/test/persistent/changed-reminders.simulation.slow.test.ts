@@ -147,7 +147,7 @@ describe('a deployment changes the rule', () => {
 describe('started sets a reminder again', () => {
   test('one that is due runs with its own arguments, and the new one follows', () =>
     Subscription.test(async key => {
-      await key.wakeWith(ctx => remind(ctx, 'bill', { in: DAY }, ` #${++ctx.state.count}`))
+      await key.wakeWith(ctx => remind(ctx, 'bill', { at: ctx.now() + DAY }, ` #${++ctx.state.count}`))
       expect(await key.billsUntil('01-12 12')).toBe('01-11 00 #1, 01-12 00 #2')
     }))
 
@@ -161,11 +161,18 @@ describe('started sets a reminder again', () => {
       expect(key.attempts).toBe(1)
     }))
 
-  test('one that is not due is put off', () =>
+  test('one with `at` that is not due is put off', () =>
+    Subscription.test(async key => {
+      await key.wakeWith(ctx => remind(ctx, 'bill', { at: ctx.now() + DAY }, ''))
+      await key.billsUntil('01-10 12')
+      expect(await key.billsUntil('01-12 00')).toBe('01-11 12')
+    }))
+
+  test('one with `in` is not put off by a wake, and its own wake sets no next one', () =>
     Subscription.test(async key => {
       await key.wakeWith({ in: DAY })
       await key.billsUntil('01-10 12')
-      expect(await key.billsUntil('01-12 00')).toBe('01-11 12')
+      expect(await key.billsUntil('01-14 00')).toBe('01-11 00')
     }))
 
   test('one that fails keeps its pause', () =>

@@ -16,6 +16,8 @@ export class StartReminders {
   #held: Changes['messages'] = undefined
   /** The recurring reminders that had overdue times of an earlier rule at the start, by name. */
   #overdue: Map<string, { readonly rule: string; readonly overdue: Overdue }> | undefined = undefined
+  /** The hook's changes whose times count from the start, so that each wake would put them off. */
+  #relative: Set<MessageChange> | undefined = undefined
   #onCompared: (() => void) | undefined = undefined
   /** The messages that the claim has read, until the hook has ended. */
   #claimed: readonly StoredMessage[] | undefined
@@ -25,8 +27,12 @@ export class StartReminders {
     this.#claimed = claimed
   }
 
-  /** Adapts a change that `remind` makes. A handler that sets the same rule again must not drop overdue times. */
-  adapt(change: MessageChange): MessageChange {
+  /**
+   * Adapts a change that `remind` makes. A handler that sets the same rule again must not drop overdue times.
+   * `isRelative`: its time counts from now.
+   */
+  adapt(change: MessageChange, isRelative: boolean): MessageChange {
+    if (this.#activation.isStarting && isRelative) (this.#relative ??= new Set()).add(change)
     if (this.#activation.isStarting) return change
     const entry = this.#overdue?.get(change.name)
     if (entry === undefined || change.kind !== 'remind' || change.rule !== entry.rule) return unlessOver(change)
@@ -82,7 +88,7 @@ export class StartReminders {
       if (change !== undefined) changes.changeMessage(change)
     }
     const then = this.#onCompared
-    this.#held = this.#onCompared = undefined
+    this.#held = this.#onCompared = this.#relative = undefined
     activation.record(changes)
     commits.resume()
     then?.()
@@ -94,8 +100,10 @@ export class StartReminders {
     if (set.kind !== 'remind') return set
     const now = Math.max(this.#activation.data.now(), inbox.sweptAt)
     if (list[0]!.kind === 'delete' && stored.due > now) return unlessOver({ ...set, keepTime: false })
+    const keepsTime = this.#relative?.has(set) === true && stored.rule === null
+    if (keepsTime && stored.due <= now) return undefined
     try {
-      const change = rearmed(stored, set, now)
+      const change = rearmed(stored, keepsTime ? { ...set, due: Math.min(stored.due, set.due) } : set, now)
       const { overdue } = splitBody(change?.kind === 'remind' ? change : stored)
       if (overdue && set.rule !== undefined) (this.#overdue ??= new Map()).set(set.name, { rule: set.rule, overdue })
       return change
