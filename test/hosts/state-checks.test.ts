@@ -29,7 +29,6 @@ const hosts: Record<string, (sim: Simulation) => Promise<Pick<Ref<typeof scores>
   plain: sim => sim.spawn(scores),
   pool: sim => sim.spawn(pool(scores, { size: 2 })),
   sharded: async sim => (await sim.spawn(sharded(scores))).at('a'),
-  persistent: async sim => (await sim.spawn(sharded(persistent(scores)))).at('a'),
   replicated: sim => sim.spawn(replicated(scores, { replicas: 3, durable: false })),
 }
 
@@ -49,6 +48,18 @@ test.for(Object.entries(hosts))('%s: each handler that changes the state is repo
     expect(reported).toEqual(guilty)
   }),
 )
+
+test('persistent: each call that changes the state fails, and the state is restored', () =>
+  simulate(1, async sim => {
+    const ref = (await sim.on('fault', () => {}).spawn(sharded(persistent(scores)))).at('a')
+    for (let round = 0; round < 30; round++) {
+      for (const name of ['newestFirst', 'refuse', 'late'] as const)
+        await expect(ref.ask[name]()).rejects.toThrow(
+          `the readonly handler '${name}' of scores/a has changed the state`,
+        )
+    }
+    expect([await ref.ask.count(), sim.store.commits]).toEqual([3, 0])
+  }))
 
 test('a reader is not blamed for what an interleaving handler changes', () =>
   simulate(1, async sim => {

@@ -97,8 +97,8 @@ export class KeyData {
   get inbox(): Pick<Inbox, 'isBehind' | 'isOvertaken' | 'takeTells'> {
     return this.#activation.inbox
   }
-  /** The turn of the open transaction, and the stored message that it handles. */
-  get handling(): Pick<Transaction, 'turn' | 'delivery'> | undefined {
+  /** The turn of the open transaction, the stored message that it handles, and the rows that it has read. */
+  get handling(): Pick<Transaction, 'turn' | 'delivery' | 'readRows'> | undefined {
     return this.#transactions.open
   }
   /** The actor's state. Taking a transaction back replaces the object. */

@@ -10,12 +10,14 @@ import { wasCutOff } from '../api/takes.ts'
 import { messageOf, type TroupeError } from '../core/errors.ts'
 import { Outbox } from '../core/turns/outbox.ts'
 import type { Turn } from '../core/turns/turn.ts'
+import type { Row } from '../store/contract.ts'
 import { NotStorable } from '../store/errors.ts'
 import type { Activation } from './activation.ts'
 import { Changes, type Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
 import type { Delivery } from './messages/inbox.ts'
 import { Origin, runningOrigin } from './origin.ts'
+import { refuseUnsavedRows } from './state/rows.ts'
 
 /** The size limit of a transaction without its state. With the state and pending turns, it fits the store's limit. */
 const MAX_TRANSACTION_CHARS = 24 * 2 ** 20
@@ -29,6 +31,8 @@ export class Transaction {
   readonly origin: Origin
   /** For each message that other code has sent meanwhile: a function that sends it again after a rollback. */
   resends: (() => void)[] | undefined = undefined
+  /** The rows that the turn has read and not set, by their values. */
+  readRows: Map<unknown, Row> | undefined = undefined
   forgets = false
   isImplicit = false
 
@@ -94,6 +98,7 @@ export class Transactions {
           '',
           `over ${MAX_TRANSACTION_CHARS} characters long`,
         )
+      if (transaction.readRows !== undefined && !forgets) refuseUnsavedRows(activation.data, transaction)
       if (forgets) storedState.forget(changes)
       else storedState.save(changes)
     } catch (error) {
@@ -142,7 +147,7 @@ export class Transactions {
     if (transaction === undefined) return () => {}
     const reopen = (): void => {
       transaction.origin.status = 'open' // The turn goes on.
-      transaction.resends = undefined
+      transaction.resends = transaction.readRows = undefined
       this.open = Object.assign(transaction, { changes: new Changes(), forgets: false, delivery: undefined })
     }
     this.commit(transaction)

@@ -107,6 +107,8 @@ class HandlerCall implements AwaitingCall {
   readonly #addReceipt: AddReceipt | undefined
   /** When the turn began, if its handler has a deadline. */
   readonly #startedAt: number
+  /** True if the state was that of the last transaction when the turn began. */
+  readonly #hasCompared: boolean
 
   constructor(activation: Activation, turn: Turn, addReceipt: AddReceipt | undefined) {
     const { cell, core, inbox, transactions } = activation
@@ -120,7 +122,7 @@ class HandlerCall implements AwaitingCall {
     if (this.#isMail) activation.admission.started()
     activation.thread.memory.awake.touch(activation)
     transactions.endImplicit()
-    activation.lateChanges?.beforeTurn()
+    this.#hasCompared = activation.lateChanges?.beforeTurn(turn.method) === true
     if (turn.method.readonly && delivery === undefined) return
     this.transaction = transactions.begin(turn)
     if (delivery === undefined) return
@@ -155,6 +157,7 @@ class HandlerCall implements AwaitingCall {
   #finish(outcome: Outcome, hasAwaited: boolean): void {
     const { transactions, commits } = this.#activation
     const transaction = this.transaction
+    if (transaction === undefined && this.#hasCompared) this.#activation.lateChanges!.afterRead(this.#turn.method.name)
     const isDeferred = this.#turn.fate === 'forwarded' || ('value' in outcome && outcome.value instanceof DeferredReply)
     if ('error' in outcome && outcome.error instanceof Refusal && transaction?.delivery !== undefined) {
       if (this.#putsOff(transaction, outcome.error)) return

@@ -269,6 +269,31 @@ describe('rows', () => {
     { options: { list: { readonly: true }, write: { readonly: true } } },
   )
 
+  test('a turn that changes one and does not set it fails', () =>
+    run(
+      script({
+        put: ctx => rows(ctx, 'seats').set(1, { owners: [] }),
+        async book(ctx, how: 'get' | 'list', saveAs?: number) {
+          const seats = rows<{ owners: string[] }>(ctx, 'seats')
+          const seat = how === 'get' ? (await seats.get(1))! : (await seats.list())[0]!.value
+          seat.owners.push(how)
+          if (saveAs !== undefined) seats.set(saveAs, saveAs === 1 ? { ...seat } : seat)
+          return ++ctx.state.count
+        },
+        seats: ctx => rows(ctx, 'seats').list(),
+      }),
+      async ({ a }) => {
+        await a.ask.put()
+        for (const how of ['get', 'list'])
+          await expect(a.ask.book(how)).rejects.toThrow("the row 1 of 'seats' was changed, but not set")
+        expect([await a.ask.book('get', 1), await a.ask.book('list', 2)]).toEqual([1, 2])
+        expect(await a.ask.seats()).toMatchObject([
+          { value: { owners: ['get'] } },
+          { value: { owners: ['get', 'list'] } },
+        ])
+      },
+    ))
+
   test('are listed by id, in pages, and with the changes of the turn', () =>
     run(b, async world => {
       await world.a.ask.fill(2_500)
@@ -278,6 +303,7 @@ describe('rows', () => {
       expect(await ids({ after: 8, before: 12 })).toEqual([9, 10, 11])
       expect(await ids({ reverse: true, limit: 2 })).toEqual(['0', 2_499])
       expect(await ids({ limit: Infinity, reverse: true })).toHaveLength(2_501)
+      expect(await ids({})).toHaveLength(2_501)
       expect(await a.ask.change()).toEqual([
         undefined,
         2,

@@ -5,6 +5,9 @@
 //   of that turn, whose rollback reports it.
 // - A change through an object that the code has kept shows only in a comparison. That is made when the actor stops, and
 //   before a sample of turns. The first find is logged, and each turn of the group is preceded by one from then on.
+// - A readonly turn that follows a comparison ends with another, and is taken back if it has changed the state.
+import { InvalidCall } from '../../core/errors.ts'
+import type { Method } from '../../core/behaviors/protocol.ts'
 import type { Activation } from '../activation.ts'
 
 /** Each comparison uses up so much of its group's time, and 1 ms more for each CHARS_PER_MS of the state. */
@@ -12,11 +15,15 @@ const SAMPLE_MS = 50
 const CHARS_PER_MS = 1_000
 /** How much unused time a group saves up. */
 const MAX_CREDIT_MS = 2_000
+/** So many calls of each readonly handler are checked on a thread before the samples begin. */
+const UNSAMPLED_READS = 20
 
 /** What the keys of one group on one thread share. */
 export interface LateChangeSampling {
   dueAt: number
   hasFound: boolean
+  /** The calls of each readonly handler so far. */
+  readonly reads: Map<string, number>
 }
 
 export class LateChanges {
@@ -28,7 +35,7 @@ export class LateChanges {
   constructor(activation: Activation) {
     const { thread, group } = activation
     this.#activation = activation
-    this.#sampling = thread.lateChanges.get(group) ?? { dueAt: -Infinity, hasFound: false }
+    this.#sampling = thread.lateChanges.get(group) ?? { dueAt: -Infinity, hasFound: false, reads: new Map() }
     thread.lateChanges.set(group, this.#sampling)
   }
 
@@ -46,15 +53,30 @@ export class LateChanges {
     })
   }
 
-  /** Keeps a turn from showing a late change before it is stored, and from taking it back. */
-  beforeTurn(): void {
+  /** Keeps a turn from showing a late change before it is stored, and from taking it back. True if it has compared. */
+  beforeTurn({ name, readonly }: Method): boolean {
     const { core, storedState } = this.#activation
     const sampling = this.#sampling
     const { now } = core.scheduler
-    if (this.#isInUse || sampling.hasFound) return void this.#store()
-    if (now < sampling.dueAt) return
-    sampling.dueAt = Math.max(sampling.dueAt, now - MAX_CREDIT_MS) + SAMPLE_MS + storedState.chars / CHARS_PER_MS
-    this.check()
+    const reads = readonly ? (sampling.reads.get(name) ?? 0) : Infinity
+    if (this.#isInUse || sampling.hasFound) this.#store()
+    else {
+      if (reads < UNSAMPLED_READS) sampling.reads.set(name, reads + Number(core.limits.readonlyChecks !== 'all'))
+      else if (now < sampling.dueAt) return false
+      else sampling.dueAt = Math.max(sampling.dueAt, now - MAX_CREDIT_MS) + SAMPLE_MS + storedState.chars / CHARS_PER_MS
+      this.check()
+    }
+    return true
+  }
+  /** Restores the state and throws InvalidCall if a readonly turn, which began with a comparison, has changed it. */
+  afterRead(handler: string): void {
+    const { storedState, transactions, id, isEnded } = this.#activation
+    if (isEnded || this.#isInUse || transactions.open?.turn !== undefined || storedState.hasUnsavedChange() !== true)
+      return
+    this.#sampling.reads.set(handler, -Infinity) // each further call is checked
+    storedState.rollBack()
+    const problem = `the readonly handler '${handler}' of ${id} has changed the state, which is rolled back`
+    throw new InvalidCall(`${problem}. Remove readonly, or work on a copy`, { actor: id })
   }
 
   /** Stores and reports a change that has bypassed `ctx.state`. */

@@ -7,8 +7,10 @@
 import type { Turn as AnyContext } from '../../api/identity.ts'
 import { checkOptions } from '../../client/check-options.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
+import type { JsonText } from '../../store/contract.ts'
 import { checkName } from '../../store/names.ts'
-import { keyDataOf } from '../key-data.ts'
+import { type KeyData, keyDataOf } from '../key-data.ts'
+import type { Transaction } from '../transaction.ts'
 
 /** The id of a row: a string, or a whole number from 0 on. */
 export type RowId = string | number
@@ -31,7 +33,7 @@ export interface Rows<T, Id extends RowId = RowId> {
   set(id: Id, value: T): void
   /** Deletes a row, if there is one. */
   delete(id: Id): void
-  /** Reads a row. Resolves with `undefined` if there is none. */
+  /** Reads a row. Resolves with `undefined` if there is none. A turn that changes the result must `set` it, or fails. */
   get(id: Id): Promise<T | undefined>
   /** Reads rows in the order of their ids: numbers first, then strings by their code points. */
   list(range?: RowRange<Id>): Promise<{ id: Id; value: T }[]>
@@ -50,17 +52,25 @@ export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string
     throw new InvalidCall(`rows: a table's name has letters, digits, '_', '.' and '-', unlike ${describeValue(table)}`)
   const prefix = `${table}/`
   const nameOf = (id: RowId): string => checkName("rows: the table's name with the id", prefix + encodeId(id))
+  const valueOf = (name: string, text: JsonText): T => {
+    const value = keyData.decode(text)
+    const { handling } = keyData
+    if (handling?.turn !== undefined && typeof value === 'object')
+      (handling.readRows ??= new Map()).set(value, [name, text])
+    return value as T
+  }
   return {
     set(id, value) {
       keyData.refuseIfForgetting('rows.set')
       keyData.changesFor('rows.set', ctx).setRow(nameOf(id), keyData.encode(value, 'the row'))
+      keyData.handling?.readRows?.delete(value)
     },
     delete(id) {
       keyData.changesFor('rows.delete', ctx).setRow(nameOf(id), null)
     },
     async get(id) {
       const text = await keyData.readRow(nameOf(id))
-      return text === null ? undefined : (keyData.decode(text) as T)
+      return text === null ? undefined : valueOf(nameOf(id), text)
     },
     async list(range = {}) {
       checkOptions('rows.list', range, { after: 'any', before: 'any', limit: 'whole', reverse: 'boolean' })
@@ -69,9 +79,23 @@ export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string
       const found = await keyData.readRows({ prefix, after, before, reverse, limit })
       return found.map(([name, text]) => ({
         id: decodeId(name.slice(prefix.length)) as Id,
-        value: keyData.decode(text) as T,
+        value: valueOf(name, text),
       }))
     },
+  }
+}
+
+/** Throws InvalidCall if the transaction has changed a row that it has read, and would drop that change. */
+export function refuseUnsavedRows(keyData: KeyData, { readRows = new Map(), changes }: Transaction): void {
+  for (const [value, [name, text]] of readRows) {
+    if (changes.rows?.has(name) === true) continue
+    const now = keyData.encode(value, 'the row')
+    // Another writer may have stored the same value as another text.
+    if (now === text || now === keyData.encode(keyData.decode(text))) continue
+    const at = name.indexOf('/')
+    const row = `the row ${describeValue(decodeId(name.slice(at + 1)))} of '${name.slice(0, at)}'`
+    const advice = 'Call set to save the change, or change a copy'
+    throw new InvalidCall(`${keyData.id}: ${row} was changed, but not set, so the turn is rolled back. ${advice}`)
   }
 }
 
