@@ -51,13 +51,13 @@ describe.each([
   })
 })
 
-test('a move that a program asks for copies such a state as a message is copied', () =>
+test('a move that a program asks for keeps an object without a prototype', () =>
   simulate(
     1,
     async sim => {
       const ref = await sim.spawn(fragile, undefined, ON_FIRST_HOST)
       await ref.move(thread(2))
-      expect(await ref.ask.isIntact()).toBe(false)
+      expect(await ref.ask.isIntact()).toBe(true)
     },
     { threads: 2, balance: 'on' },
   ))

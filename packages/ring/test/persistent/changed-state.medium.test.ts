@@ -184,7 +184,7 @@ describe('schema', () => {
 
   test('keeps the fields that it does not know, as after a rollback', () => {
     const pear = { sku: 'pear', count: 2, note: 'ripe' }
-    const state = { spent: 7, list: [pear], map: new Map([[1, pear]]), set: new Set([pear]) }
+    const state = { spent: 7, list: [pear], map: new Map([[1, { ...pear }]]), set: new Set([{ ...pear }]) }
     let ids = 0
     const known = { list: z.array(item), map: z.map(z.number(), item), set: z.set(item) }
     const code = release({}, { schema: z.object({ ...known, id: z.number().default(() => ++ids) }) })
