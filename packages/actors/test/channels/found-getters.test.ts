@@ -15,6 +15,20 @@ const witness = behavior(import.meta, {
 })
 
 describe('a getter in the value', () => {
+  test('that sends as well leaves no earlier channel end pinned if the value is then refused', () =>
+    atHomes(async cores => {
+      const channel = cores.give(cores.channel<object>(0, { capacity: 4 }), 1)
+      await cores.until(() => channel.trySend({}))
+      const end = cores.channel<number>(1)
+      const sending = {
+        get sent() {
+          return channel.trySend({ inner: [] })
+        },
+      }
+      await expect(channel.send([end, sending, () => {}])).rejects.toThrow('is a function')
+      expect(cores.core(1).channels.entries.get(chanOf(end).key!)?.pins ?? 0).toBe(0)
+    }))
+
   test('that sends as well takes no more room than was promised', () =>
     atHomes(async cores => {
       const home = cores.channel<object>(0, { capacity: 2 })
