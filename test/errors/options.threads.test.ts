@@ -167,7 +167,7 @@ const ROWS: Row[] = [
   ['async countKeys', { where: {}, deadline: 1, partial: true }, o => stored.countKeys(runners, o)],
   ['async transaction', { ...wait, caller: {}, idempotencyKey: 'a' }, o => stored.transaction(system, [runners.at('a')], fn, o)],
   ['async importActors', { name: 'a', refs: {} }, o => stored.importActors(system, stored.persistent(runner), [], o)],
-  ['workflow', { version: 1, keep: 1, limit: {}, index: fn, input: {}, signals: {} }, o => stored.workflow(import.meta, o), { name: 'made', run: fn }],
+  ['workflow', { version: 1, keep: 1, keepFailed: 1, limit: {}, index: fn, input: {}, signals: {} }, o => stored.workflow(import.meta, o), { name: 'made', run: fn }],
   ['ctx.step', { undo: fn, undoRefused: true, attempts: 1, backoff: {}, deadline: 1, limit: {} }, inFlow((ctx, o) => ctx.step('a', fn, o))],
   ['ctx.step: backoff', { first: 1, longest: 1, jitter: 1 }, inFlow((ctx, backoff) => ctx.step('a', fn, { backoff }))],
   ['ctx.step: limit', { name: 'a', concurrency: 1, rate: {}, priority: Infinity, group: 'a' }, inFlow((ctx, limit) => ctx.step('a', fn, { limit })), { concurrency: 1 }],
@@ -176,7 +176,7 @@ const ROWS: Row[] = [
   ['ctx.child', { key: 'a', group: 'a', undo: fn }, inFlow((ctx, o) => ctx.child(flow, undefined, o))],
   ['RetryAfter', { pausesQueue: true }, o => new stored.RetryAfter(1, o)],
   ['async timeline', { after: 1, limit: 1, values: true }, o => flows.at('a').ask.timeline(o)],
-  ['async retryRuns', { where: {} }, o => stored.retryRuns(flows, o)],
+  ['async retryRuns', { where: {}, force: true }, o => stored.retryRuns(flows, o)],
   ['async deleteRuns', { where: {} }, o => stored.deleteRuns(flows, o)],
   ['async setLimit', { concurrency: 1, rate: {} }, o => stored.queueOf(flows, 'a').setLimit(o), { concurrency: 1 }],
 

@@ -34,7 +34,6 @@ const RESTS: Record<string, (ctx: Ctx, bug: () => Promise<void>) => Promise<unkn
         await act(ctx, 'ship')
       }),
     ]),
-  'a clean-up': (ctx, bug) => ctx.sleep(DAY).catch(() => bug().then(() => act(ctx, 'apologize'))),
 }
 const BUGS: Record<string, () => Promise<void>> = {
   'an error': () => Promise.reject(new TypeError('a bug')),
@@ -88,7 +87,7 @@ test('a cancelled run that has given up a sleep, and still waits for its child, 
     expect((await world.run().ask.timeline()).map(({ name }) => name)).not.toContain('ship')
   }))
 
-test('a fix starts no half of a clean-up in a cancelled run that has already ended', () =>
+test('a clean-up beside a child that is being undone runs in full after a fix', () =>
   inWorld(async world => {
     const code = (hasBug: boolean) => async (ctx: Ctx) => {
       void ctx.child(part, undefined).catch(() => {})
@@ -109,6 +108,22 @@ test('a fix starts no half of a clean-up in a cancelled run that has already end
     await world.crash()
     await world.sleep(120_000)
     expect(await world.run().ask.status()).toMatchObject({ status: 'cancelled' })
+    expect(done.filter(what => what.includes('lock'))).toEqual(['lock', 'unlock', 'undo unlock', 'undo lock'])
+    expect(done.filter(what => !what.includes('lock'))).toEqual(['book', 'pay', 'undo pay', 'undo book'])
+  }))
+
+test('a bug in the clean-up does not stop a cancelled run that is already being undone', () =>
+  inWorld(async world => {
+    const code = (error: Error) => (ctx: Ctx) =>
+      bookAndPay(ctx, world).then(() => ctx.sleep(DAY).catch(() => Promise.reject(error)))
+    deployed.job = code(No())
+    await world.run().ask.start()
+    await world.sleep(1_000)
+    await world.run().ask.cancel()
+    await world.sleep(UNDO_MS / 2)
+    deployed.job = code(new TypeError('a bug'))
+    await world.crash()
+    await expect(world.run().ask.result()).rejects.toMatchObject({ code: 'cancelled' })
     expect(done).toEqual(['book', 'pay', 'undo pay', 'undo book'])
   }))
 

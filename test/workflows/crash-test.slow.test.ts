@@ -238,14 +238,12 @@ describe('fails', () => {
     expect((await crashTest(guarded, { setup: started => void (sim = started) })).status).toBe('done')
   })
 
-  test('for each clock and random number outside a step, with its line', async () => {
+  test('for each clock and random number that is not replayed, with its line', async () => {
     const group = groupOf(async ctx => {
-      const reads: unknown[] = [Date.now()] // Date.now()
+      const reads: unknown[] = [Date.now(), new Date(), Math.random(), crypto.randomUUID()]
       await ctx.step('first', () => Date.now())
-      reads.push(new Date()) // new Date()
-      reads.push(Math.random()) // Math.random()
+      reads.push(randomInt(9)) // crypto.randomInt()
       await ctx.sleep(5_000)
-      reads.push(crypto.randomUUID()) // crypto.randomUUID()
       reads.push(randomBytes(1)) // crypto.randomBytes()
       reads.push(performance.now()) // performance.now()
       reads.push(process.hrtime.bigint()) // process.hrtime.bigint()
@@ -254,7 +252,7 @@ describe('fails', () => {
     const lines = readFileSync(import.meta.filename, 'utf8').split('\n')
     const named = [...message.matchAll(/^ {2}(.+) at .*crash-test\.slow\.test\.ts:(\d+):\d+$/gm)]
     expect(named.map(([, , line]) => lines[Number(line) - 1]!.split('// ')[1])).toEqual(named.map(([, name]) => name))
-    expect(named, message).toHaveLength(7)
+    expect(named, message).toHaveLength(4)
     expect(point).toBeUndefined()
   })
 

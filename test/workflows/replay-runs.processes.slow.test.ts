@@ -91,12 +91,12 @@ function replayTests(open: () => Promise<[StoreDescription, () => Promise<StoreD
     const older = await replayRuns(candidate(deployed, 1), options)
     expect(older.stuck[0]!.why).toBe('the run has version 2, and this code has version 1')
     const buggy = candidate(async (ctx, input) => {
-      if (input.steps > 1_000) throw new RangeError(`too many at ${Date.now()}`)
+      if (input.steps > 1_000) throw new RangeError(`too many at ${performance.now()}`)
       await deployed(ctx, input)
     })
     const { stuck, unsafeCalls } = await replayRuns(buggy, options)
     expect(stuck).toMatchObject([{ key: 'long', why: expect.stringContaining('has thrown RangeError') }])
-    const line = Number(/^Date\.now\(\) at .*replay-runs.*:(\d+):\d+$/.exec(unsafeCalls.join())![1])
+    const line = Number(/^performance\.now\(\) at .*replay-runs.*:(\d+):\d+$/.exec(unsafeCalls.join())![1])
     expect(readFileSync(import.meta.filename, 'utf8').split('\n')[line - 1]).toContain('too many at')
   })
 

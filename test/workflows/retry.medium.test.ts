@@ -19,7 +19,9 @@ const No = refusal('no')
 let broken: string[] = []
 /** The idempotency keys that each step has had. */
 let keys: Record<string, Set<string>> = {}
-beforeEach(() => void ([broken, keys] = [[], {}]))
+/** Why retries had to be forced. */
+let refusals: string[] = []
+beforeEach(() => void ([broken, keys, refusals] = [[], {}, []]))
 
 /** A step that is named by the first word of its label. A label that ends in `*` has an undo. */
 function step(ctx: Ctx, label: string, wait?: () => Promise<void>): Promise<string> {
@@ -45,10 +47,16 @@ async function fail({ run }: World, ...labels: string[]): Promise<void> {
   broken = []
   done.length = 0
 }
-/** Retries the run while these steps are broken, and returns what it does. */
+/** Retries the run while these steps are broken, by force if that is needed, and returns what it does. */
 async function retry({ run }: World, ...labels: string[]): Promise<string[]> {
   broken = labels
-  expect(await run().ask.retry()).toBe(true)
+  const { ask } = run()
+  const force = async (error: Error & { code: string }): Promise<boolean> => {
+    expect([error.code, (await ask.status()).status]).toEqual(['retry-needs-force', 'failed'])
+    refusals.push(error.message)
+    return await ask.retry({ force: true })
+  }
+  expect(await ask.retry().catch(force)).toBe(true)
   await run()
     .ask.result()
     .catch(() => {})
@@ -159,15 +167,13 @@ describe('a step that a catch may have compensated', () => {
     ['a notification that has an undo', 0, order('hold', 'notify*')],
     ['a loop that only goes on', 0, plainLoop],
     ['no catch', 0, ctx => steps(ctx, 'hold', 'pay 1')],
-  ])('with %s, two retries give %i warnings', ([, count, code]) =>
+  ])('with %s, %i of two retries need force', ([, count, code]) =>
     inWorld(async world => {
-      const warnings: string[] = []
-      world.sim.on('runProblem', ({ kind, why }) => kind === 'warning' && warnings.push(why))
       deployed.job = code
       await fail(world, 'pay 1')
       await retry(world, 'pay 1')
       await retry(world)
-      expect(warnings).toEqual(
+      expect(refusals).toEqual(
         Array(count).fill(expect.stringMatching(/skips step 'hold', but step 'release' .* undo/)),
       )
     }),
@@ -481,9 +487,9 @@ describe('children', () => {
       expect(world.logs).toEqual([expect.stringMatching(/^brief\/ship .* repeats all its steps/)])
     }))
 
-  test('a shared one keeps the input that it was started with', () =>
+  test('a shared one is retried with the parent that waits for it', () =>
     inWorld(async world => {
-      deployed.job = (ctx, name?: string) => (name ? step(ctx, name) : ctx.child(job, 'other', { key: 'shared' }))
+      deployed.job = (ctx, name?: string) => (name ? step(ctx, name) : ctx.child(job, 'ship', { key: 'shared' }))
       broken = ['ship']
       await world.run('shared').ask.start('ship')
       await fail(world, 'ship')
@@ -518,17 +524,19 @@ describe('children', () => {
         return (await Promise.all(all)).map(seen => seen === hold)
       }
       await fail(world, 'ship failed')
-      expect(await retry(world)).toEqual(['hold*', 'mail undone', 'ship undone', 'ship failed', 'ship cancelled'])
+      await world.run().ask.retry({ force: true }) // the cancelled child has cleaned up
       expect(await world.run().ask.result()).toEqual([false, true, true, true])
+      expect(done).toEqual(['hold*', 'mail undone', 'ship undone', 'ship failed', 'ship cancelled'])
     }),
   )
 
-  test('ctx.child twice with one key: the retried child keeps the input of the first call', () =>
+  test('several calls with one key: the retried child keeps the input of the first call', () =>
     inWorld(async world => {
       deployed.part = (ctx, name) => steps(ctx, name as string, 'ship')
       deployed.job = async ctx => {
         await ctx.child(part, 'mail', { key: 'shared' }).catch(() => step(ctx, 'note'))
-        await ctx.child(part, 'fax', { key: 'shared' })
+        await ctx.start(part, 'fax', { key: 'shared' })
+        await ctx.child(part, 'mail', { key: 'shared' })
       }
       await fail(world, 'ship')
       expect(await retry(world)).toEqual(['ship'])

@@ -6,8 +6,8 @@ import { inWorld, type World } from './simulated.ts'
 /** Makes a call every second, such as `cancel a`. The run `child` takes 10 s, and 2.5 s to be undone. */
 async function play({ run, sleep }: World, calls: string): Promise<void> {
   deployed.job = async ctx => {
-    if (ctx.key === 'starter') return await ctx.start(job, 0, { key: 'child' })
-    if (ctx.key !== 'child') return await ctx.child(job, 0, { key: 'child' })
+    if (ctx.key === 'starter') return await ctx.start(job, undefined, { key: 'child' })
+    if (ctx.key !== 'child') return await ctx.child(job, undefined, { key: 'child' })
     await ctx.step('build', () => done.push('build'), { undo: () => sleep(2_500).then(() => done.push('undo')) })
     await ctx.sleep(10_000)
   }

@@ -3,7 +3,7 @@ import { behavior, refusal } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { type Ctx, deployed, type Run, type Script } from './scripted.ts'
+import { type Ctx, deployed, isStuck, type Run, type Script } from './scripted.ts'
 import { inWorld } from './simulated.ts'
 
 const Declined = refusal('declined')
@@ -87,13 +87,19 @@ describe('a receive that has lost', () => {
   const unheard = "receive 'x' has taken a signal that has made no difference to the run"
   const race = (ctx: Ctx, rival: Promise<void>): Promise<unknown> => Promise.race([awaiting(ctx.receive('x')), rival])
 
-  test('inside an async function is warned of at the next receive', () =>
-    expectAfterSignal(
-      thenReceive(ctx => race(ctx, ctx.step('s', ignore))),
-      undefined,
-      "receive 'x' has taken a signal after the run had moved on",
-      unheard,
-    ))
+  test('inside an async function makes the run stuck at the next receive, until it is resumed', () =>
+    inWorld(async ({ run, sleep }) => {
+      deployed.job = thenReceive(ctx => race(ctx, ctx.step('s', ignore)))
+      await run().ask.start()
+      await sleep(5_000)
+      await run().ask.signal('x', 7)
+      await sleep(120_000)
+      const info = await run().ask.status()
+      expect([isStuck(info), info.why]).toEqual([true, expect.stringContaining("receive 'x' has taken a signal after")])
+      await run().ask.signal('x', 7)
+      await run().ask.resume()
+      expect(await run().ask.result()).toBe(7)
+    }))
 
   test.for<[string, (ctx: Ctx) => Promise<unknown>]>([
     ['to a sleep', ctx => race(ctx, ctx.sleep(1_000))],
@@ -133,6 +139,14 @@ describe('a receive that has lost', () => {
 
 test.for<[string, Script, unknown]>([
   ['in all', thenReceive(ctx => Promise.all([ctx.receive('x'), ctx.sleep(1_000), ctx.sleep(7_000)])), undefined],
+  [
+    'that ends one of several branches',
+    ctx => {
+      const slow = ctx.sleep(1).then(() => ctx.sleep(9_000))
+      return Promise.all([awaiting(ctx.receive('x')), slow.then(() => ctx.receive('x', { within: 1_000 }))])
+    },
+    [7, undefined],
+  ],
   [
     'with a shared callback',
     ctx => Promise.all([ctx.receive('x'), ctx.sleep(1)].map(one => one.then(Boolean))),

@@ -70,10 +70,10 @@ async function twoAttempts(
   if (how === 'crash') await world.crash()
   const counters = await spawnCounters(world.sim)
   if (how === 'retry') await world.run().ask.retry()
-  const result = await world
-    .run()
-    .ask.result()
-    .catch(({ code }: Refusal) => code)
+  const { status } = await world.reach(info => info.status === 'stuck' || info.endedAt !== undefined)
+  const result = await (status === 'stuck' ? Promise.resolve(status) : world.run().ask.result()).catch(
+    ({ code }: Refusal) => code,
+  )
   await world.sleep(3_000)
   const counts = await Promise.all(['a', 'b', 'c', 'd'].map(key => counters.at(key).ask.get()))
   return { result, counts: counts.join(''), why: (await world.run().ask.status()).why }
@@ -220,8 +220,7 @@ describe.each<[string, Work, Work]>([
   ])('with undoRefused: %s', (undoRefused, counts, why) =>
     inWorld(async world => {
       const end = await twoAttempts(world, 'crash', first, next, { undo, undoRefused })
-      expect(end).toEqual({ result: 'closed', counts, why: says(why) })
-      expect(world.logs.filter(text => text.includes('not undone'))).toHaveLength(undoRefused === undefined ? 1 : 0)
+      expect(end).toEqual({ result: undoRefused === undefined ? 'stuck' : 'closed', counts, why: says(why) })
     }),
   )
 })
@@ -232,10 +231,10 @@ test('a step that only reads before it is refused is no problem', () =>
       at(step, 'a')
         .ask.get()
         .then(() => refused(step))
-    expect((await twoAttempts(world, 'throw', nothing, next, { undo })).why).not.toContain('undone')
+    expect((await twoAttempts(world, 'throw', nothing, next, { undo })).result).toBe('closed')
   }))
 
-test('a reported run is undone by a retry, once its code says so', () =>
+test('a run that is stuck at a refused step is undone once its code says so', () =>
   inWorld(async world => {
     const work: Work = step =>
       at(step, 'a')
@@ -243,8 +242,8 @@ test('a reported run is undone by a retry, once its code says so', () =>
         .then(() => refused(step))
     await twoAttempts(world, 'throw', nothing, work, { undo })
     deployed.job = ctx => ctx.step('book', work, { undo, undoRefused: true })
-    await world.run().ask.retry()
+    await world.run().ask.resume()
     await expect(world.run().ask.result()).rejects.toThrow('closed')
     expect(await (await spawnCounters(world.sim)).at('a').ask.get()).toBe(0)
-    expect((await world.run().ask.status()).why).not.toContain('undone')
+    expect((await world.run().ask.status()).why).not.toContain('undoRefused')
   }))

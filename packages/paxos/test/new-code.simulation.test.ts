@@ -1,5 +1,5 @@
 // Other code opens a group's data, or runs on some of its replicas: the group serves the answered state, or none.
-import { randomUUID } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { type AnyBehavior, behavior, codec, type Context, createSystem, type Ref, type System } from '@troupe/actors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DrivenGroup } from './fixtures/driven-group.ts'
@@ -42,7 +42,7 @@ const COMPATIBLE = bank(
   { added: () => 1, balance: (ctx: Ctx) => Number(ctx.state.balance) },
   { state: (): State => ({ history: [], balance: 0 }) },
 )
-const RANDOM = bank({ credit: (ctx: Ctx) => void ctx.state.history.push(randomUUID()) })
+const RANDOM = bank({ credit: (ctx: Ctx) => void ctx.state.history.push(randomBytes(8).toString('hex')) })
 const CENTS = bank(
   {
     deposit: (ctx: Context<{ cents: number }>, amount: number) => (ctx.state.cents += amount * 100) / 100,
@@ -179,7 +179,7 @@ describe.each([1, 3])('with %i replicas', replicas => {
     group.ask('deposit', 5)
     group.ask('credit')
     group.kill()
-    expect(() => reopen(group, RANDOM)).toThrow(refusal(/'credit'.*randomUUID.*acceptReplay/))
+    expect(() => reopen(group, RANDOM)).toThrow(refusal(/'credit'.*randomBytes.*acceptReplay/))
     group.acceptReplay()
     expect(group.ask('deposit', 1)).toBe(6)
     group.wait(1_000)

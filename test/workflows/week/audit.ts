@@ -85,7 +85,9 @@ export class Audit {
     if (info.status === 'stuck') {
       // in a cancelled run, a bug shows as code that does not fit
       const hasCause = version > release.version || (release.hasBug && (info.isCancelled || info.why!.includes(BUG)))
-      return hasCause || group === 'batch' ? undefined : ['a sound run is stuck', example]
+      // a plan's branches are async functions, so the loser of their race takes a signal
+      const hasLostSignal = info.why!.includes('has taken a signal after')
+      return hasCause || hasLostSignal || group === 'batch' ? undefined : ['a sound run is stuck', example]
     }
     if (group === 'digest') return release.isThrottled ? undefined : ['a backlog keeps an old limit', example]
     if (group === 'batch') {

@@ -123,6 +123,8 @@ const retryRuns = commandFor('retryRuns', {
   name: 'retry',
   takes: ['GROUP[/KEY]', '[NAME]'],
   summary: 'retry failed runs, or the message NAME',
+  options: { ...ON_RUNS.options, force: { help: 'skip finished steps that a catch may have taken back' } },
+  input: call => ({ ...ON_RUNS.input(call), ...(call.flag('force') && { force: true }) }),
   question: runs =>
     `Retry ${describeRuns(/\bstatus *=/.test(runs.where ?? '') ? runs : { status: 'failed', ...runs })}? Steps that were undone run again.`,
 })

@@ -26,7 +26,7 @@ export class SeededValues implements ReplayedValues {
   }
 
   now(): number {
-    return Math.floor(this.#time + this.#reads++ / READS_PER_MS)
+    return Math.floor(this.#time) + Math.floor(this.#reads++ / READS_PER_MS)
   }
 
   random(): number {

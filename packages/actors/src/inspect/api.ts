@@ -68,12 +68,16 @@ export interface Actions {
   signal: { input: KeyTarget & { name: string; value?: unknown }; result: Done }
   /** Retries the run `key`, or all that match `status` and `where`: by default the failed ones. Stuck ones are resumed. */
   retryRuns: {
+    /** `force` lets a retry skip steps that a `catch` or `finally` may have taken back. */
+    input: Actions['deleteRuns']['input'] & { force?: boolean }
+    result: Actions['deleteRuns']['result']
+  }
+  /** Deletes the ended run `key`, or all that match, which needs a status. Stuck and queued ones are ended first. */
+  deleteRuns: {
     input: { group: string; key?: string; status?: string; where?: string }
     /** `incomplete` says why some runs that match may be left. */
     result: Done & { count: number; incomplete: string | null }
   }
-  /** Deletes the ended run `key`, or all that match, which needs a status. Stuck and queued ones are ended first. */
-  deleteRuns: Actions['retryRuns']
   /** Tries a failing message again at once. */
   retry: { input: MessageTarget; result: Done }
   /**

@@ -93,7 +93,7 @@ const INPUTS: { readonly [N in ActionName]: Fields<ActionInput<N>> } = {
   resume: key,
   cancel: { ...key, force: optional(flag) },
   signal: { ...key, name, value: () => undefined },
-  retryRuns: { ...search, key: optional(text) },
+  retryRuns: { ...search, key: optional(text), force: optional(flag) },
   deleteRuns: { ...search, key: optional(text) },
   retry: { ...key, name },
   discard: { ...key, name, force: optional(flag) },

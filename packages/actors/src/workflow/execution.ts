@@ -75,8 +75,8 @@ export interface RunFacts {
   readonly log: Log
   readonly asyncContext: AsyncContext | undefined
   readonly replayedGlobals: ReplayedGlobals
-  /** Returns the secret from which the function's random numbers and ids follow. */
-  seed(): string
+  /** Returns the secret from which the function's random numbers and ids follow at this moment. */
+  seedAt(moment: Moment): string
   isCancelled(): boolean
   progress(value: unknown): void
   /** Is called when the function has used `ctx` at a moment that no replay can reproduce. `fault` is then set. */
@@ -229,10 +229,10 @@ export class Execution {
     return idempotencyKeyOf(this.#facts.id, entry)
   }
 
-  #react([index, time]: Moment): void {
-    const { replayedGlobals, seed } = this.#facts
-    this.#dateTime = Math.max(this.#dateTime, time)
-    this.#reaction = new SeededValues(replayedGlobals, this.#dateTime, () => `${seed()} ${index} ${time}`)
+  #react(moment: Moment): void {
+    const { replayedGlobals, seedAt } = this.#facts
+    this.#dateTime = Math.max(this.#dateTime, moment[1])
+    this.#reaction = new SeededValues(replayedGlobals, this.#dateTime, () => seedAt(moment))
     replayedGlobals.beginReaction()
   }
 
@@ -243,7 +243,8 @@ export class Execution {
       if (!(toRefusal(reason) instanceof Refusal))
         log.warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
     }
-    return runAs(this.#facts, { onRejection, replayed: () => this.#reaction }, run)
+    const onRace = this.#unheard.onRace.bind(this.#unheard)
+    return runAs(this.#facts, { onRejection, onRace, replayed: () => this.#reaction }, run)
   }
 
   #checkEnd(): void {

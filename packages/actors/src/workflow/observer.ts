@@ -3,7 +3,7 @@
 // Invariant: only simulated threads have an observer.
 import type { Step } from './context.ts'
 import type { WorkflowFunction } from './definition.ts'
-import type { CallId } from './journal/journal.ts'
+import type { CallId, Moment } from './journal/journal.ts'
 import type { RunState } from './run-state.ts'
 import type { RunKey } from './status.ts'
 import type { StoringThread } from '../persistent/thread.ts'
@@ -11,8 +11,8 @@ import type { StoringThread } from '../persistent/thread.ts'
 export interface WorkflowObserver {
   /** Returns the function to call in place of `run`. */
   wrap(run: WorkflowFunction, of: RunKey, state: RunState): WorkflowFunction
-  /** Returns a seed for the function's random numbers that is the same in each simulation. */
-  seedOf(state: RunState): string
+  /** Returns a seed for the function's random numbers that no crash or delay changes. */
+  seedAt(state: RunState, moment: Moment): string
   /** Calls the work of one attempt, and returns its result. */
   attempt(of: RunKey, call: CallId, step: Step, work: (step: Step) => unknown): unknown
 }

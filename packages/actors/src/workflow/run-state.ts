@@ -60,7 +60,7 @@ export interface RunState {
   /** True from a retry or `continueAsNew` until the old journal is deleted. `failure` is set until the retry's plan is stored. */
   isRewinding?: true
   failure?: Failure
-  /** True if the retry of this `failure` may skip steps that the function has compensated. */
+  /** True if this retry, and that of the run's children, may skip steps that the function has compensated. */
   isForced?: true
   steps: OpenStep[]
   finished: number

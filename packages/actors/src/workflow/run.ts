@@ -21,6 +21,7 @@ import {
   type JournalEntry,
   type Notice,
   RETRY_GUARD_ROW,
+  seedOfMoment,
   toStored,
 } from './journal/journal.ts'
 import { type Ending, Ledger, type Task } from './journal/ledger.ts'
@@ -208,9 +209,9 @@ export class Run implements StepOwner, EndingRun {
       log: this.#log(),
       asyncContext,
       replayedGlobals: replayedGlobals!,
-      seed: () =>
-        (this.#seed ??=
-          store.state.seed ?? observers.get(store.keyData.core)?.seedOf(store.state) ?? replayedGlobals!.newSecret()),
+      seedAt: moment =>
+        observers.get(store.keyData.core)?.seedAt(store.state, moment) ??
+        seedOfMoment((this.#seed ??= store.state.seed ?? replayedGlobals!.newSecret()), moment),
       isCancelled: () => store.state.isCancelled === true,
       progress: value => this.#setProgress(value),
       onFault: () => {

@@ -26,6 +26,8 @@ interface RunningCode {
   readonly onRejection?: (reason: unknown) => void
   /** In a workflow's function: its time and random numbers, while it reacts to an outcome. */
   readonly replayed?: () => ReplayedValues | undefined
+  /** In a workflow's function: hears of each `Promise.race` and `Promise.any`. */
+  readonly onRace?: (entrants: Iterable<unknown>, result: Promise<unknown>) => void
 }
 type Carrier = { readonly asyncContext?: Platform['asyncContext'] | undefined }
 

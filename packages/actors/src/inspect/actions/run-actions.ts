@@ -34,7 +34,12 @@ export class RunActions {
     if (key !== undefined) {
       if ((status ?? where) !== undefined)
         throw new InspectError('bad-request', 'name one run or a search, and not both')
-      return { ...(await this.#callRun({ group, key }, change, [], `is ${done}`, whyNot)), count: 1, incomplete: null }
+      const args = search.force === true ? [{ force: true }] : []
+      return {
+        ...(await this.#callRun({ group, key }, change, args, `is ${done}`, whyNot)),
+        count: 1,
+        incomplete: null,
+      }
     }
     const asked = { ...search, change, showsState: this.#showsState, now: this.#cluster.clock.wall() }
     const { count, incomplete = null } = await changeAllPages(async page => {

@@ -1,5 +1,5 @@
 // Gives code that runs more than once, a workflow's function or a replicated handler, the same `Date`, `Math.random`
-// and `randomUUID` each time.
+// and `randomUUID` each time. It also shows a workflow the races of its function.
 //
 // Invariants:
 // - Nothing is replaced until the thread first runs such code.
@@ -16,6 +16,7 @@ type AnyFunction = (...args: never[]) => unknown
 
 /** Marks a replacement. It is inherited, so a second copy of this module and this one wrap each other only once. */
 const REPLACED = Symbol('replayed')
+const RACES = ['race', 'any'] as const
 const carrier = { asyncContext }
 const dateOfProxy = new WeakMap<DateConstructor, DateConstructor>()
 
@@ -23,7 +24,12 @@ const dateOfProxy = new WeakMap<DateConstructor, DateConstructor>()
 let ofCall: ReplayedValues | undefined
 /** How many reactions of workflows are under way. Without any, no read pays for a look at the async context. */
 let reactions = 0
-const endReaction = (): void => void reactions--
+/** Undoes the last `replaceDate`. */
+let restoreDate: (() => void) | undefined
+
+const { moduleLoadList: loadedModules = [] } = process as { moduleLoadList?: readonly string[] }
+let checkedModules = 0
+let hasNodeTest = false
 
 function current(): ReplayedValues | undefined {
   return ofCall ?? (reactions === 0 ? undefined : runningCode(carrier).replayed?.())
@@ -36,18 +42,24 @@ export function outerDate(): DateConstructor {
 }
 
 export const replayedGlobals: ReplayedGlobals = {
-  install,
+  install() {
+    install()
+    yieldToNodeTest()
+  },
   during(values, run) {
+    if (restoreDate === undefined) replaceDate()
     const outer = ofCall
     ofCall = values
     try {
       return run()
     } finally {
       ofCall = outer
+      yieldToNodeTest()
     }
   },
   beginReaction() {
     install()
+    for (const name of RACES) if (!(REPLACED in Promise[name])) reportRaces(name)
     reactions++
     void afterMicrotasks().then(endReaction)
   },
@@ -67,6 +79,31 @@ function install(): void {
   if (replaceUuid(nodeCrypto())) updateNamedImports()
 }
 
+function endReaction(): void {
+  reactions--
+  yieldToNodeTest()
+}
+
+/**
+ * The mocks of `node:test` fail on a getter, so under it `Date` is one only while it is needed. That would be too slow
+ * for all programs, as each change discards the optimized code that uses `Date`.
+ */
+function yieldToNodeTest(): void {
+  if (ofCall !== undefined || reactions > 0) return
+  for (; checkedModules < loadedModules.length; checkedModules++)
+    hasNodeTest ||= loadedModules[checkedModules] === 'NativeModule test'
+  if (hasNodeTest) restoreDate?.()
+}
+
+function reportRaces(name: (typeof RACES)[number]): void {
+  const race = Reflect.get(Promise, name) as (entrants: Iterable<unknown>) => Promise<unknown>
+  replace(Promise, name, function (this: PromiseConstructor, entrants: Iterable<unknown>) {
+    const result = race.call(this, entrants)
+    if (reactions > 0) runningCode(carrier).onRace?.(entrants, result)
+    return result
+  })
+}
+
 function replaceUuid(owner: { randomUUID: AnyFunction }): boolean {
   const { randomUUID } = owner
   return replace(owner, 'randomUUID', (...args) => current()?.uuid() ?? randomUUID.apply(owner, args))
@@ -82,14 +119,21 @@ function marked<F extends AnyFunction>(wrapper: F, wrapped: object): F {
   return Object.setPrototypeOf(Object.defineProperty(wrapper, REPLACED, { value: true }), wrapped)
 }
 
+const describeDate = (): { get?: () => DateConstructor } => Object.getOwnPropertyDescriptor(globalThis, 'Date')!
+
 function replaceDate(): void {
-  const found: { get?: () => DateConstructor } = Object.getOwnPropertyDescriptor(globalThis, 'Date')!
+  const found = describeDate()
   if (found.get !== undefined && REPLACED in found.get) return
   const outer = Date
   const [read, proxy] = [found.get ?? (() => outer), replayingDate(outer)]
   dateOfProxy.set(proxy, outer)
+  const get = marked(() => (current() === undefined ? read() : proxy), read)
+  restoreDate = () => {
+    if (describeDate().get === get) Object.defineProperty(globalThis, 'Date', found)
+    restoreDate = undefined
+  }
   Reflect.defineProperty(globalThis, 'Date', {
-    get: marked(() => (current() === undefined ? read() : proxy), read),
+    get,
     // Some test runners restore the descriptor that they have found, so an assignment must not change this getter.
     set: (value: unknown) => void Object.defineProperty(globalThis, 'Date', { value, writable: true }),
   })

@@ -107,7 +107,7 @@ export class Recorder {
   observerOf(thread: SimThread): WorkflowObserver {
     return {
       wrap: (run, of, state) => this.#wrap(run, of, state),
-      seedOf: ({ id }) => `${this.#deps.seed} ${this.normalize(id)}`,
+      seedAt: ({ id }, [index]) => `${this.#deps.seed} ${this.normalize(id)} ${index}`,
       attempt: (of, call, step, work) => this.#attempt(thread, this.#describe(of, call), step, work),
     }
   }

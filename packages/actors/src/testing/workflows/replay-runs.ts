@@ -18,7 +18,7 @@ import type { StoreDescription } from '../../store/description.ts'
 import { ReadOnlyStore, type StoreReads } from '../../store/sql/read-only.ts'
 import type { Startable } from '../../workflow/context.ts'
 import { type AnyDefinition, definitionOf, type WorkflowFunction } from '../../workflow/definition.ts'
-import { type Journal, readJournal } from '../../workflow/journal/journal.ts'
+import { type Journal, type Moment, readJournal, seedOfMoment } from '../../workflow/journal/journal.ts'
 import { tryOut } from '../../workflow/journal/replay.ts'
 import type { RunState } from '../../workflow/run-state.ts'
 import type { RunStatus } from '../../workflow/status.ts'
@@ -161,7 +161,7 @@ class Replayer {
       firstBeganAt: state.firstBeganAt ?? beganAt,
       asyncContext,
       replayedGlobals,
-      seed: () => state.seed ?? state.id,
+      seedAt: (moment: Moment) => seedOfMoment(state.seed ?? state.id, moment),
       isCancelled: () => state.isCancelled === true,
     }
     return (await tryOut(facts, this.#run, journal, afterMicrotasks)).mismatch

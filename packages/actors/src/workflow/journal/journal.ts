@@ -64,6 +64,8 @@ export type Moment = readonly [index: number, time: number]
 
 export const momentOf = ({ moment, index, endedAt }: JournalEntry): Moment => moment ?? [index, endedAt!]
 
+export const seedOfMoment = (seed: string, [index, time]: Moment): string => `${seed} ${index} ${time}`
+
 export interface JournalEntry extends CallId {
   /** The entry's position among the run's entries, from 1. */
   readonly index: number

@@ -25,10 +25,7 @@ export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Jour
     const mismatch = isCancelled ? undefined : (refused ?? (await tryOut({ ...journal, ended: mustFit })).mismatch)
     if (mismatch !== undefined) return { ...journal, mismatch }
     const plan = calls.map(call => [earlierRow(retries, call.id), keyData.encode(call)] as const)
-    await writeRows(store, plan, () => {
-      delete store.state.failure
-      delete store.state.isForced
-    })
+    await writeRows(store, plan, () => delete store.state.failure)
   }
   const outdated = [
     ...rows.map(([name]) => name).filter(name => isOutdatedRow(name, retries)),

@@ -44,7 +44,7 @@ export async function retry(run: Resident, options: RetryOptions = {}): Promise<
   if (isFailed && !options.force) await refuseIfCompensated(run)
   if (isFailed) startOver(run)
   else if (!resume(run)) return false
-  if (options.force && run.state.failure !== undefined) run.state.isForced = true
+  if (options.force) run.state.isForced = true
   return true
 }
 
@@ -85,7 +85,8 @@ function retryChild(run: Resident, start: ChildStart, isUndone: boolean): void {
       keyData.setRow(INPUT_ROW, keyData.encode(start.input, 'input'))
   }
   if (mustRun) startOver(run)
-  else if (state.status === 'new' && !isUndone) {
+  if (mustRun && start.isForced) state.isForced = true
+  if (state.status === 'new' && !isUndone) {
     const why = 'it was deleted before its parent was retried, so it repeats all its steps; give it a longer keep'
     report(keyData, { kind: 'warning', why })
   }
@@ -113,5 +114,5 @@ function startOver(run: Resident): void {
 
 const FIELDS_OF_END = [
   ...(['beganAt', 'endedAt', 'outcome', 'why', 'warning', 'failedIndex', 'failedStep'] as const),
-  ...(['isCancelled', 'isTerminated', 'isUndoing', 'isEnding', 'owner', 'nextParents'] as const),
+  ...(['isCancelled', 'isTerminated', 'isUndoing', 'isEnding', 'isForced', 'owner', 'nextParents'] as const),
 ]

@@ -23,6 +23,8 @@ export interface ChildStart {
   readonly input: unknown
   /** In a retry: true if another call has started the child, whose journal need not fit this input. */
   readonly keepsInput?: boolean
+  /** True in a retry that was forced. */
+  readonly isForced?: true
   readonly parent: Watcher
   /** False if the parent does not wait for the child's end. */
   readonly isAwaited: boolean
@@ -40,7 +42,7 @@ export interface Reservation {
 export function startChild(store: RunStore, ledger: Ledger, task: Task, earlier?: EarlierCall): void {
   const { entry } = task
   const { kind, definition, input, options } = task.call!.request as Extract<Request, { kind: 'child' | 'start' }>
-  const { id, trace } = store.state
+  const { id, trace, isForced } = store.state
   const text = store.keyData.encode(input, 'input')
   const start: ChildStart = {
     input: store.keyData.decodeDetached(text),
@@ -59,7 +61,7 @@ export function startChild(store: RunStore, ledger: Ledger, task: Task, earlier?
   warnIfMissing(store.keyData, child)
   ledger.addChild(task)
   if (earlier?.child?.key === child.key) {
-    const again = earlier.sharesChild ? { ...start, keepsInput: true } : start
+    const again = { ...start, ...(earlier.sharesChild && { keepsInput: true }), ...(isForced && { isForced }) }
     return ledger.defer(() => store.tell(child, RETRY_CHILD, again, earlier.isUndone === true), text.length)
   }
   ledger.defer(

@@ -48,6 +48,8 @@ export function tracked<T>(promise: Promise<T>): Promise<T> {
   return Object.setPrototypeOf(promise, TRACKED)
 }
 
+export const isTracked = (value: unknown): boolean => Object.prototype.isPrototypeOf.call(TRACKED, value as object)
+
 /** True if all uses of the promise lead into races that are decided. Another use makes it false again. */
 export function hasLostRace(promise: Promise<unknown>): boolean {
   const { awaits, listeners } = usesOf(promise)

@@ -5,7 +5,7 @@
 // branch of `Promise.all`. So a run that ends is replayed without the signal, which shows whether it has needed it.
 import type { Call } from '../execution.ts'
 import { describeCall, type Journal, type JournalEntry, keyOfCall, type RunOutcome } from '../journal/journal.ts'
-import { countUses, isAwaited } from './races.ts'
+import { countUses, isAwaited, isTracked } from './races.ts'
 import type { TryOut } from '../journal/replay.ts'
 import { loadJournal } from '../journal/rewind.ts'
 import type { RunStore } from '../run-store.ts'
@@ -27,9 +27,17 @@ export class UnheardSignals {
   /** True if the latest outcome is the signal of the last suspect. */
   #isLatestSuspect = false
   #lastCallRound = 0
+  /** True once a race is decided whose losers races.ts cannot see. Until then, each suspect is a branch that is needed. */
+  #hasHiddenLosers = false
 
   constructor(onLost: (why: string) => void) {
     this.#onLost = onLost
+  }
+
+  onRace(entrants: Iterable<unknown>, result: Promise<unknown>): void {
+    if (Array.isArray(entrants) && entrants.every(isTracked)) return
+    const onDecided = (): void => void (this.#hasHiddenLosers = true)
+    result.then(onDecided, onDecided)
   }
 
   onOutcome(call: Call, entry: JournalEntry): void {
@@ -70,7 +78,7 @@ export class UnheardSignals {
     const suspect = this.#lastByName.get(name)
     this.#lastByName.delete(name)
     // a function that keeps a promise, and uses it twice, has not forgotten it
-    if (suspect !== undefined && countUses(suspect.promise!.promise) === 1)
+    if (suspect !== undefined && this.#hasHiddenLosers && countUses(suspect.promise!.promise) === 1)
       this.#onLost(
         `${describeCall(suspect)} has taken a signal after the run had moved on. ${ADVICE}. Send the signal again if it is needed, and resume the run`,
       )

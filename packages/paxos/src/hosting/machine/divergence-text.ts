@@ -3,7 +3,7 @@
 // Invariant: a refusal names a remedy that works for its cause, and never blames code that reproduced its answers.
 import type { Divergence } from './checked-machine.ts'
 
-const NOT_DETERMINISTIC = 'randomUUID(), Math.random(), Date.now(), or a readonly handler that changes the state'
+const NOT_DETERMINISTIC = 'randomBytes(), performance.now(), or a readonly handler that changes the state'
 
 const MAKE_STORABLE = 'register a codec for the class, or give the behavior snapshot and restore'
 
