@@ -43,8 +43,8 @@ const hooks = {
     if (why === 'moved' && run.chance(3)) throw new Fault('not here')
   },
   async stopping(ctx: Any, why: string) {
-    // one that does not want to go is told of no departure
-    if (why === 'moved' && run.chance(3)) throw new Fault('not there')
+    // one that does not want to go is told of no departure; after a timeout, it has no choice
+    if (why === 'moved' && run.chance(3) && lifeOf(ctx).turns.size === 0) throw new Fault('not there')
     if (why === 'moved' && run.chance(50)) streamToAny(ctx)
     run.audit.stopping(lifeOf(ctx), why)
     if (run.chance(20)) await run.sim.sleep(run.random.delay(5))
@@ -148,7 +148,8 @@ function turn(ctx: Any, what: Kind, { message, ref, later, end, order }: Parcel)
   const state = ctx.state as State
   const { audit } = run
   const life = lifeOf(ctx)
-  audit.begin(life, what, message, ctx.sender?.id ?? 'main')
+  const open = { kind: what, ctx }
+  audit.begin(life, open, message, ctx.sender?.id ?? 'main')
   if (ref !== undefined && state.refs.length < 12) state.refs.push(ref)
   if (later !== undefined) state.later.push(later)
   if (end !== undefined) keep(state.ends, end)
@@ -160,11 +161,11 @@ function turn(ctx: Any, what: Kind, { message, ref, later, end, order }: Parcel)
       result = run.chance(45) ? waiting(ctx, state) : ending(ctx, state)
     }
   } catch (error) {
-    audit.leave(life, what)
+    life.turns.delete(open)
     throw error
   }
-  if (result instanceof Promise) return result.finally(() => audit.leave(life, what))
-  audit.leave(life, what)
+  if (result instanceof Promise) return result.finally(() => life.turns.delete(open))
+  life.turns.delete(open)
   return result
 }
 

@@ -16,6 +16,11 @@ export interface Message {
   readonly order: number
 }
 
+export interface OpenTurn {
+  readonly kind: 'work' | 'look' | 'chat'
+  readonly ctx: { readonly isEnded: boolean }
+}
+
 export class Life {
   readonly number: number
   /** Of an actor without hooks. */
@@ -26,8 +31,8 @@ export class Life {
   /** Its actor has been told that it leaves, and not yet that it has arrived. */
   away = false
   over = false
-  exclusive = 0
-  readers = 0
+  /** The handlers that have not returned. One whose `ctx` has ended is past its time limit, and holds nothing. */
+  readonly turns = new Set<OpenTurn>()
   readonly timers = new Set<number>()
   readonly pipes = new Set<number>()
   readonly children = new Set<string>()
@@ -130,7 +135,7 @@ export class Audit {
 
   // ── turns ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  begin(life: Life, kind: 'work' | 'look' | 'chat', message: Message, sender: string): void {
+  begin(life: Life, turn: OpenTurn, message: Message, sender: string): void {
     const { actor } = life
     const sent = this.#sent.get(message.id)
     if (sent === undefined) return void this.violations.push(`${actor} got message ${message.id}, which nobody sent`)
@@ -144,18 +149,16 @@ export class Audit {
       this.check(message.order > last, () => `${pair}: message ${message.order} was handled after ${last}`)
       this.#begunOrders.set(pair, message.order)
     }
-    this.enter(life, kind)
+    this.#enter(life, turn)
   }
-  enter(life: Life, kind: 'work' | 'look' | 'chat'): void {
+  #enter(life: Life, turn: OpenTurn): void {
+    const { kind } = turn
+    const others = [...life.turns].filter(other => other.kind !== 'chat' && !other.ctx.isEnded)
+    life.turns.add(turn)
     if (kind === 'chat') return
-    const alone = life.exclusive === 0 && (kind === 'look' || life.readers === 0)
+    const alone = others.every(other => kind === 'look' && other.kind === 'look')
     this.check(alone, () => `${life.actor}: a turn of ${kind} began beside another`)
-    if (kind === 'look') this.saw(life.readers++ > 0 ? 'readonly beside readonly' : 'readonly alone')
-    else life.exclusive++
-  }
-  leave(life: Life, kind: 'work' | 'look' | 'chat'): void {
-    if (kind === 'work') life.exclusive--
-    else if (kind === 'look') life.readers--
+    if (kind === 'look') this.saw(others.length > 0 ? 'readonly beside readonly' : 'readonly alone')
   }
   #runs(life: Life, what: string): void {
     this.check(!life.over, () => `${life.actor} ran ${what} after its life had ended`)
