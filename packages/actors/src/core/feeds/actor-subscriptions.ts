@@ -25,6 +25,9 @@ export type SubscriptionData = readonly [token: number, hearing: SubscriptionWir
  */
 const ENDED = '~ended'
 
+const MISSED_EVENTS =
+  'a subscriber has missed events, as a thread that had them has ended; let its started hook ask the publisher for the current state'
+
 const selfOf = (cell: Cell): ActorRef => cell.extra!.as?.bound(cell) ?? threadOf(cell).feeds.refOf(cell)
 /** Asks the publisher for all events after the last received one. It may know the subscription already. */
 export function subscribe(cell: Cell, token: number, { to, at }: SubscriptionWire): void {
@@ -73,6 +76,8 @@ function deliver(cell: Cell, subscription: SubscriptionWire, { at, events }: Fee
   const [before, lastReceived] = parseEventId(subscription.at)
   if (generation === before && last <= lastReceived) return // after a move, two threads may pass the same events on
   const first = last - events.length
+  if (subscription.isShared && generation === before && first > lastReceived)
+    threadOf(cell).stateChecks.warnOnce(cell, MISSED_EVENTS)
   const fresh = generation === before ? events.slice(Math.max(0, lastReceived - first)) : events
   subscription.at = at
   cell.extra!.touch()

@@ -3,6 +3,8 @@
 //
 // Invariants:
 // - Both kinds have the publisher's event ids, so a subscription can continue on any thread and in any release.
+// - A thread goes on passing events to a sharing subscriber that has left it. The new thread holds its own back until those
+//   have closed the gap to the events that it has.
 // - Except after a loss, a subscription that lacks no event gets no message, which would count as a use of its key.
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
@@ -13,6 +15,7 @@ import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { onPublisherStopped, subscribe } from './actor-subscriptions.ts'
 import { askToConfirm, type Confirmation } from './confirmation.ts'
+import type { FeedUpdateWire } from './feed.ts'
 import type { Following } from './following.ts'
 import { type FeedEvent, type History, MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
 import type { FeedThread } from './thread.ts'
@@ -23,12 +26,21 @@ const MAX_DIRECT_SUBSCRIPTIONS = 1_000
 const MAX_LOGGED_SUBSCRIPTIONS = 100
 /** How long the request for a shared subscription may wait, as behind those of the direct ones. */
 const SUBSCRIBE_DEADLINE_MS = 60_000
-const MISSED_EVENTS = `a subscriber has missed events, as their publisher emitted more than ${MAX_RETAINED_EVENTS} while it moved; let its started hook ask the publisher for the current state`
+/** How long a thread passes events on to a sharing subscriber that has left it. */
+const FORWARD_MS = 10_000
+/** How long the new thread waits for the next of those events, which never comes if the old thread has ended. */
+const GAP_TIMEOUT_MS = 5_000
+const GAP_CHECK_MS = 20
 
 /** True if the publisher has gone on from the event `at` by more than it retains. */
 function hasGap({ born, last, kept }: History, at: string): boolean {
   const [generation, number] = parseEventId(at)
   return generation === born && number < last - kept.length
+}
+
+/** After a gap, these are all that are retained. */
+function eventsSince(history: History, at: string): FeedEvent[] {
+  return hasGap(history, at) ? [...history.kept] : history.after(history.since(at).number)
 }
 
 interface Member {
@@ -37,9 +49,19 @@ interface Member {
   readonly subscription: SubscriptionWire
   /** The last event id when the unanswered probe was sent. */
   atProbe?: string | undefined
+  /** When the subscriber was first seen to have left this thread. */
+  leftAt?: number
+  /** The updates that wait until the subscriber has got the events before them from its old thread. */
+  held?: FeedUpdateWire[] | undefined
+  /** True once this thread has had an update for it. */
+  hasUpdate?: boolean
 }
 const isActive = ({ cell: { status, extra }, token, subscription }: Member): boolean =>
   status !== 'moved' && status !== 'stopped' && extra?.subscriptions?.get(token) === subscription
+
+function send({ cell, token }: Member, update: FeedUpdateWire): void {
+  new ActorRef(cell.address, undefined).tellUnknown(HEARD, [token, update])
+}
 
 export class Audience {
   readonly #core: FeedThread
@@ -76,7 +98,7 @@ export class Audience {
   /** Drops ended subscriptions, and has the others fetch the events that they lack. Returns false if none is left. */
   renew(isAfterLoss: boolean): boolean {
     this.#direct = this.#direct.filter(isActive)
-    this.#sharing = this.#sharing.filter(isActive)
+    this.#sharing = this.#sharing.filter(member => isActive(member) || this.#hasJustLeft(member))
     for (const member of this.#sharing) this.#update(member)
     if (this.#sharing.length === 0 && this.#shared !== undefined) {
       this.#core.feeds.end(this.#shared)
@@ -123,13 +145,33 @@ export class Audience {
   }
   /** Passes new events on to a subscriber, or by default the retained ones that it lacks. */
   #update(member: Member, events?: readonly FeedEvent[]): void {
-    const { cell, token, subscription } = member
+    const { cell, subscription } = member
     const history = this.#shared?.history
-    if (history === undefined || (subscription.at ||= history.id) === history.id || !isActive(member)) return
-    if (events === undefined && hasGap(history, subscription.at)) this.#core.stateChecks.warnOnce(cell, MISSED_EVENTS)
-    events ??= history.after(history.since(subscription.at).number)
+    if (history === undefined || (subscription.at ||= history.id) === history.id) return
+    if (!isActive(member) && (events === undefined || !this.#hasJustLeft(member))) return
+    if (member.hasUpdate !== true && hasGap(history, subscription.at)) {
+      member.held = []
+      this.#awaitGap(member, history.last - history.kept.length)
+    }
+    member.hasUpdate = true
+    const update = { at: history.id, events: events ?? eventsSince(history, subscription.at) }
     // An event counts as a use of a key, although its shard does not see this one.
     if (cell.extra!.as !== undefined) cell.extra!.hasCalledItself = true
-    new ActorRef(cell.address, undefined).tellUnknown(HEARD, [token, { at: history.id, events }])
+    if (member.held === undefined) send(member, update)
+    else member.held.push(update)
+  }
+  #hasJustLeft(member: Member): boolean {
+    const now = this.#core.platform.now()
+    return member.cell.status === 'moved' && now - (member.leftAt ??= now) < FORWARD_MS
+  }
+  /** Sends a subscriber's held updates once it has got the event `number`, or has got none for a while. */
+  #awaitGap(member: Member, number: number, seen = member.subscription.at, waitedMs = 0): void {
+    this.#core.later(GAP_CHECK_MS, () => {
+      const { at } = member.subscription
+      const isOpen = parseEventId(at)[1] < number && waitedMs < GAP_TIMEOUT_MS && member.cell.status !== 'stopped'
+      if (isOpen) return this.#awaitGap(member, number, at, at === seen ? waitedMs + GAP_CHECK_MS : 0)
+      for (const update of member.held!) send(member, update)
+      member.held = undefined
+    })
   }
 }
