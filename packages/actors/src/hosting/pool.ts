@@ -13,11 +13,11 @@ import type { Ref } from '../api/ref.ts'
 import { copySchemas } from '../api/takes.ts'
 import { checkOptions } from '../client/check-options.ts'
 import type { Address } from '../core/actors/address.ts'
-import type { ActorRef } from '../core/actors/ref.ts'
+import { ActorRef } from '../core/actors/ref.ts'
 import type { BalanceThread } from '../core/balance/thread.ts'
 import type { BehaviorValue, Handler, HandlerRules } from '../core/behaviors/definition.ts'
 import { FOLLOW } from '../core/behaviors/built-in.ts'
-import { dispatcher, shortcut } from '../core/behaviors/dispatcher.ts'
+import { childrenReady, dispatcher, shortcut } from '../core/behaviors/dispatcher.ts'
 import type { Method } from '../core/behaviors/protocol.ts'
 import { grantsLeases } from '../core/behaviors/traits.ts'
 import { ActorStopped, InvalidCall, MailboxFull, describeValue } from '../core/errors.ts'
@@ -35,7 +35,7 @@ import { BACKLOG, moduleAt, poolMember, REPORT } from './pool-member.ts'
 const STRATEGIES = ['leastBusy', 'roundRobin', 'byKey'] as const
 /**
  * The router's internal handlers. `ENDED` runs when a member has ended. `REFRESH` polls busy members for their
- * backlogs. With arguments it serves `broadcast`: nodes compare handler names, so a new one would set releases apart.
+ * backlogs. With arguments it serves `broadcast` and `ready`: nodes compare handler names, so a new one would set releases apart.
  */
 const ENDED = '~ended'
 export const REFRESH = '~refresh'
@@ -141,7 +141,7 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
   const member = poolMember(inner, { reports: strategy === 'leastBusy' })
   const methods = Object.entries(handlers)
   const isForwarded = new Set(Object.keys(handlers))
-  // A behavior with mailbox rules has chosen its own overflow policy, so the router applies no backpressure.
+  // A behavior with mailbox rules has chosen its own overflow policy, so only `ready()` waits for its members.
   const waitsForRoom = mailbox === undefined
   return {
     [dispatcher]: true,
@@ -149,6 +149,7 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
       strategy === 'byKey' || method === undefined || !isForwarded.has(method.name)
         ? undefined
         : chooseMember(cell, strategy, waitsForRoom),
+    ...(!waitsForRoom && { [childrenReady]: askMembersReady }),
     state: (init?: unknown): RouterState => {
       return { init, members: [], slots: new Map(), firstThread: 0, lastSlot: -1, failures: [], isRefreshDue: false }
     },
@@ -162,8 +163,10 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
         }),
       ),
       [BACKLOG]: noteBacklog,
-      [REFRESH]: (ctx: RouterContext, request?: BroadcastRequest) =>
-        request === undefined ? refresh(ctx) : serveBroadcast(ctx, strategy, request),
+      [REFRESH]: (ctx: RouterContext, request?: BroadcastRequest | 'ready') => {
+        if (request === 'ready') return membersReady(ctx)
+        return request === undefined ? refresh(ctx) : serveBroadcast(ctx, strategy, request)
+      },
       [ENDED]: (ctx: RouterContext, slot: number, ended: Ended) => replaceMember(ctx, member, slot, ended),
     },
     options: {
@@ -409,6 +412,18 @@ async function waitForRoom(ctx: RouterContext, member: Member): Promise<void> {
   member.sentAtWait = member.sent
   const room = member.ref.ready().catch(() => {}) // a member that has ended has no mailbox to wait for
   await withTimeout(receiver(ctx).core, MAX_WAIT_MS, room)
+}
+
+/** Resolves when the router has forwarded the messages that it has now, and all members have room. */
+async function askMembersReady({ address }: Cell): Promise<void> {
+  await new ActorRef(address, undefined, { deadline: Infinity }).askUnknown(REFRESH, ['ready'])
+}
+async function membersReady(ctx: RouterContext): Promise<void> {
+  const cell = receiver(ctx).cell!
+  const { members } = ctx.state
+  cell.turn!.prolong(true)
+  // Messages that wait for a member's check go first.
+  await Promise.allSettled(members.map((_, slot) => untilAlive(cell, slot).then(() => members[slot]!.ref.ready())))
 }
 
 /**

@@ -19,6 +19,10 @@ export function isDispatcher(behavior: BehaviorValue): boolean {
 export const shortcut: unique symbol = Symbol('shortcut')
 export type Shortcut = (cell: unknown, method: { readonly name: string } | undefined) => unknown
 
+/** The property key of a dispatcher's function whose promise `ready()` awaits, once its own mailbox has room. */
+export const childrenReady: unique symbol = Symbol('childrenReady')
+export type ChildrenReady = (cell: unknown) => Promise<void>
+
 /**
  * The property key of a function in the behavior of a dispatcher's child. It is called when the child has a fault or is
  * asked to stop, before any caller hears of that.

@@ -15,7 +15,8 @@ import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
 import { type OnFault, type Started, stateOf, type Stopping, type Supervision } from '../behaviors/definition.ts'
-import { dispatcher } from '../behaviors/dispatcher.ts'
+import { childrenReady, type ChildrenReady, dispatcher } from '../behaviors/dispatcher.ts'
+import { traitsOf } from '../behaviors/traits.ts'
 import {
   ActorStopped,
   InvalidCall,
@@ -421,15 +422,18 @@ function hasRoom({ mailbox, paced, extra }: Cell): boolean {
 }
 
 /** Resolves when an actor's mailbox has room again; rejects with ActorStopped. */
-export function waitForRoom({ id }: Address, cell: Cell | undefined): Promise<void> {
-  return new Promise((done, failed) => {
+export function waitForRoom({ id, protocol }: Address, cell: Cell | undefined): Promise<void> {
+  const isRouter = traitsOf(protocol)?.router === true
+  const room = new Promise<void>((done, failed) => {
     if (!isAlive(cell)) return failed(new ActorStopped(`${inMessage(id)} has stopped`, { actor: id }))
-    if (hasRoom(cell)) return done()
+    if (hasRoom(cell) && (!isRouter || cell.loaded !== undefined)) return done()
     const more = cell.ensureExtra()
     more.onRoom ??= []
     more.onRoom.push(error => (error === undefined ? done() : failed(error)))
     more.attention = true
   })
+  if (!isRouter) return room
+  return room.then(() => (cell!.loaded!.behavior as { [childrenReady]?: ChildrenReady })[childrenReady]?.(cell))
 }
 
 export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
