@@ -4,7 +4,7 @@
 // Invariants:
 // - Each such queue has room for the contents of the largest mailbox of the process. A sender may never load its
 //   receiver's behavior, so the threads share the limit.
-// - The limit never shrinks.
+// - The limit never shrinks. By default mailboxes have none, and so these queues have none either.
 
 /** The limits of a mailbox. */
 export interface MailboxSize {
@@ -12,6 +12,17 @@ export interface MailboxSize {
   readonly capacity: number
   /** The maximum number of bytes, as estimated. */
   readonly bytes: number
+}
+
+/** What a program gets for the limit that it leaves out of `mailbox`. */
+const BOUNDED_MAILBOX: MailboxSize = { capacity: 2 ** 21, bytes: 128 * 2 ** 20 }
+
+/** Returns the limits for a `mailbox` option. `inherited` are those without it. */
+export function mailboxSizeOf(inherited: MailboxSize, rules: Partial<MailboxSize> = {}): MailboxSize {
+  const isSet = Object.values<unknown>(rules).some(value => value !== undefined)
+  const isUnlimited = inherited.capacity === Infinity && inherited.bytes === Infinity
+  const { capacity, bytes } = isSet && isUnlimited ? BOUNDED_MAILBOX : inherited
+  return { capacity: rules.capacity ?? capacity, bytes: rules.bytes ?? bytes }
 }
 
 /** The bytes that each message counts in a mailbox besides its arguments. */

@@ -200,7 +200,7 @@ class TracedMailbox extends Mailbox {
   #taken = 0
   #takenTrace: MessageTrace | undefined = undefined
   constructor(core: TracedCore) {
-    super()
+    super(core.platform.budget, core.platform)
     this.#core = core
   }
 

@@ -32,6 +32,7 @@ import { type BehaviorValue, source } from '../core/behaviors/definition.ts'
 import { addTraits } from '../core/behaviors/traits.ts'
 import type { HostingThread } from '../hosting/thread.ts'
 import { withTimeout } from '../core/timeout.ts'
+import { keyGate } from '../hosting/overload/key-gate.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { keyed, remainingTime } from '../hosting/hosted.ts'
@@ -116,9 +117,9 @@ class RemoteClusterClient {
   }
   tell(actor: string, method: string, args: readonly unknown[]): void {
     const core = this.#core
-    const lost = (error: unknown, reason: 'lost' | 'full' = 'lost'): void => {
+    const lost = (error: unknown): void => {
       const { message: detail, ran = 'no' } = error as { message: string; ran?: Ran }
-      if (ran !== 'yes') core.deadLetters.add(`${GROUP}/${actor}` as ActorId, method, reason, { detail, ran })
+      if (ran !== 'yes') core.deadLetters.add(`${GROUP}/${actor}` as ActorId, method, 'lost', { detail, ran })
     }
     let request: () => Promise<RemoteResponse>
     try {
@@ -145,8 +146,7 @@ class RemoteClusterClient {
       onEmpty: () => this.tells.delete(actor),
     }
     const queue = this.tells.get(actor) ?? this.tells.set(actor, new TellQueue(deps)).get(actor)!
-    if (!queue.add({ send, lost }))
-      lost({ message: 'too many tells wait for the other cluster: await ref.ready()' }, 'full')
+    queue.add({ send, lost })
   }
   /** Encodes a call, and returns a function that sends it. Throws InvalidCall. */
   #prepare(actor: string, method: string, args: readonly unknown[], wait: number): () => Promise<RemoteResponse> {
@@ -283,7 +283,9 @@ const clusters = behavior(import.meta, {
   handlers: {
     route(ctx, actor: string, method: string, ...args: unknown[]) {
       const client = (ctx.state.way ??= new RemoteClusterClient(ctx as unknown as Context))
-      if (!(ctx as unknown as CoreContext).asked) return client.tell(actor, method, args)
+      const { asked } = ctx as unknown as CoreContext
+      if ((!asked || method === READY) && tryHold(ctx, actor, client.tells.get(actor))) return undefined
+      if (!asked) return client.tell(actor, method, args)
       const reply = ctx.later<unknown>()
       const answer =
         method === READY
@@ -303,6 +305,16 @@ const clusters = behavior(import.meta, {
   },
   stopping: ctx => ctx.state.way?.close(),
 })
+/** Sets the turn's message aside while the queue of tells to its actor is full, and returns true if it has. */
+function tryHold(ctx: Sends, actor: string, queue: TellQueue | undefined): boolean {
+  const gate = keyGate(ctx, GROUP)
+  if (gate.trySpill(ctx, actor)) return true
+  const isHeld = gate.has(actor)
+  if (!isHeld && queue?.isFull !== true) return false
+  if (!isHeld) void queue!.drained.then(() => gate.release(actor))
+  gate.hold(ctx, actor)
+  return true
+}
 declareTraits(clusters, { label: 'remote cluster proxy', internal: true, userKey: () => undefined })
 addTraits({ ...(clusters as unknown as BehaviorValue)[source], handlers: [], traits: { readyMethod: READY } })
 

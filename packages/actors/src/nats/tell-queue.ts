@@ -45,12 +45,13 @@ export class TellQueue {
     ;({ promise: this.drained, resolve: this.#onDrained } = Promise.withResolvers<void>())
   }
 
-  /** Returns false if the queue is full. */
-  add(tell: Tell): boolean {
-    if (this.#queued.length >= MAX_QUEUED_TELLS) return false
+  /** True if further tells should wait elsewhere, as each takes much memory here. */
+  get isFull(): boolean {
+    return this.#queued.length >= MAX_QUEUED_TELLS
+  }
+  add(tell: Tell): void {
     this.#queued.push(tell)
     this.#sendMore()
-    return true
   }
   /** Gives up all tells. `errorFor` is told whether one is in flight. */
   abandon(errorFor: (isSent: boolean) => Error): void {

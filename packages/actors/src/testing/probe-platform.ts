@@ -8,6 +8,7 @@ import { OffloadingInPlace } from './simulation/offloading-in-place.ts'
 import { Random } from './simulation/random.ts'
 import { EPOCH } from './simulation/platform.ts'
 import { SimSymbols } from './simulation/symbols.ts'
+import { MessageBudget } from '../core/message-budget.ts'
 import { TransitLimit } from '../core/transit.ts'
 
 export const PROBE_THREAD = 0
@@ -89,6 +90,7 @@ export class ProbePlatform implements ThreadPlatform {
   emptyVault(): void {}
   /** The shared memory by which a select picks one case across threads. Empty, because a probe has only one thread. */
   readonly transit = new TransitLimit()
+  readonly budget: MessageBudget = new MessageBudget()
   readonly claims = new Int32Array(0)
   readonly slot = 0
   readonly offloading = new OffloadingInPlace(() => Promise.resolve())

@@ -20,6 +20,7 @@ import { CheckedCodec } from '../../src/runtime/codec/checked-codec.ts'
 import { SharedTable } from '../../src/runtime/codec/shared-table.ts'
 import { SimSymbols } from '../../src/testing/simulation/symbols.ts'
 import { Collection } from './simulation-collection.ts'
+import { MessageBudget } from '../../src/core/message-budget.ts'
 import { TransitLimit } from '../../src/core/transit.ts'
 
 /** A time that is later than all that has been set. */
@@ -93,6 +94,7 @@ interface Frame {
 export class ExploredThread implements ThreadPlatform {
   readonly isVacated = (): boolean => false
   readonly transit = new TransitLimit()
+  readonly budget = new MessageBudget()
   readonly vault = undefined
   vaultOf = (): [] => []
   emptyVault(): void {}

@@ -127,7 +127,7 @@ export const groupProxy = behavior(import.meta, {
     for (const call of [...ctx.state.pending.values(), ...ctx.state.backlog]) reportStopped(ctx, call)
   },
   handlers: {
-    route(ctx, key: string, method: string, ...args: unknown[]): Later<unknown> {
+    route(ctx, key: string, method: string, ...args: unknown[]): Later<unknown> | undefined {
       const { state } = ctx
       const keyed = method === ONCE ? readCall(method, args) : undefined
       const once = keyed && keyInGroup(keyed.key!, keyed.handler)
@@ -137,7 +137,7 @@ export const groupProxy = behavior(import.meta, {
       const ms = remainingTime(ctx)
       const asked = ms < Infinity
       const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
-      admit(ctx)
+      if (!admit(ctx, asked)) return undefined
       if (isIdle(state)) state.lastContactAt = clock(ctx)
       if (key === BEGIN) state.fate = undefined // the opening has just found or founded a group of this name
       if (key === BEGIN && args[1] !== undefined) state.isKeyed = true

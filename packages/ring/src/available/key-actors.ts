@@ -35,10 +35,10 @@ interface KeyActor {
 }
 
 /**
- * How many messages may be held for a key while its actor stops, for delivery to its successor. Any more are refused.
- * No default mailbox holds more, by its bytes. `holdMessage` limits their size.
+ * How many messages are held for a key while its actor stops, for delivery to its successor. Any more wait at the host's
+ * gate, which keeps a long backlog out of the heap.
  */
-const MAX_HELD = 2 ** 23
+const MAX_HELD = 1_024
 
 export class KeyActors {
   readonly #ctx: HostContext
@@ -59,9 +59,11 @@ export class KeyActors {
 
   /** Forwards the message that the host is handling to the key's actor. */
   forward(ctx: Context, key: string, method: string, args: readonly unknown[]): void {
-    if (!this.#actors.has(key) && key !== '' && keyGate(ctx, this.#settings.group).parks(ctx, key)) return
+    const gate = keyGate(ctx, this.#settings.group)
+    if (gate.trySpill(ctx, key) || (!this.#actors.has(key) && key !== '' && gate.parks(ctx, key))) return
     const actor = this.#at(key)
     if (this.#acceptsMessages(actor)) return ctx.forward(actor.ref, method, ...args)
+    if ((actor.held?.length ?? 0) >= MAX_HELD) return gate.hold(ctx, key)
     const send = holdMessage(ctx)
     ;(actor.held ??= []).push(ref => send(ref, method, args))
   }
@@ -72,7 +74,7 @@ export class KeyActors {
     else (actor.held ??= []).push(deliver)
   }
   #acceptsMessages({ ref, held }: KeyActor): boolean {
-    return held === undefined ? !isEnding(this.#scope, ref) : held.length >= MAX_HELD
+    return held === undefined && !isEnding(this.#scope, ref)
   }
   #at(key: string): KeyActor {
     const actor = this.#actors.get(key) ?? this.#spawn(key)

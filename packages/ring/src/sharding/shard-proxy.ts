@@ -177,7 +177,8 @@ async function waitForChange(ctx: Ctx): Promise<void> {
 function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): boolean {
   if (toHost !== undefined && ctx.state.table.isHosted === true) {
     const { hosts, group } = ctx.state
-    if (hosts.has(key) || !keyGate(ctx, group).parks(ctx, key)) toHost(hostProxyOf(ctx, key))
+    const gate = keyGate(ctx, group)
+    if (!gate.trySpill(ctx, key) && (hosts.has(key) || !gate.parks(ctx, key))) toHost(hostProxyOf(ctx, key))
     return true
   }
   const router = routerOf(ctx, key)

@@ -36,6 +36,8 @@ export interface ActorLocation {
    */
   readonly epoch: number
   readonly stamp: number
+  /** The bytes of the messages that wait on this thread until their way to the actor is clear. */
+  readonly heldBytes: number
 }
 
 export class Address {

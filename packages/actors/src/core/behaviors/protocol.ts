@@ -14,7 +14,7 @@ import { InvalidCall } from '../errors.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 import type { BehaviorThread } from './thread.ts'
 import { grantsLeases, traitsOf } from './traits.ts'
-import type { MailboxSize } from '../transit.ts'
+import { type MailboxSize, mailboxSizeOf } from '../transit.ts'
 
 export interface Method {
   readonly id: number
@@ -132,7 +132,7 @@ export class LoadedBehavior {
   readonly methods: (Method | undefined)[] = []
   readonly capacity: number
   readonly bytes: number
-  /** The limits for senders that can wait or see a refusal (core/platform.ts). */
+  /** The limits for senders that can wait (core/platform.ts). */
   readonly paced: MailboxSize
   readonly overflow: NonNullable<MailboxRules['overflow']>
   readonly supervision: Supervision
@@ -153,12 +153,11 @@ export class LoadedBehavior {
   constructor(core: BehaviorThread, protocol: Protocol, behavior: BehaviorValue) {
     this.protocol = protocol
     this.behavior = behavior
-    this.capacity = behavior.mailbox?.capacity ?? core.limits.capacity
-    this.bytes = behavior.mailbox?.bytes ?? core.limits.bytes
-    const { paced = core.limits } = core.limits
+    ;({ capacity: this.capacity, bytes: this.bytes } = mailboxSizeOf(core.limits, behavior.mailbox))
+    const { paced } = core.limits
     this.paced = {
-      capacity: behavior.mailbox?.capacity ?? paced.capacity,
-      bytes: behavior.mailbox?.bytes ?? paced.bytes,
+      capacity: behavior.mailbox?.capacity ?? Math.min(this.capacity, paced.capacity),
+      bytes: behavior.mailbox?.bytes ?? Math.min(this.bytes, paced.bytes),
     }
     this.overflow = behavior.mailbox?.overflow ?? 'refuse'
     this.isInternal = traitsOf(protocol)?.internal === true

@@ -12,6 +12,7 @@ import type { BehaviorThread } from './thread.ts'
 import { differences, findIncompatibility } from './succession.ts'
 import { bindProtocol, traitsOf } from './traits.ts'
 import { refusingMoved } from '../values/transfer.ts'
+import { mailboxSizeOf } from '../transit.ts'
 
 export class Behaviors {
   readonly #core: BehaviorThread
@@ -54,8 +55,7 @@ export class Behaviors {
     // Some of Troupe's own mailboxes are all but unlimited, and rely on their senders' flow control.
     if (behavior.mailbox !== undefined && traitsOf(protocol)?.internal !== true) {
       const { limits, platform } = this.#core
-      const { capacity = limits.capacity, bytes = limits.bytes } = behavior.mailbox
-      platform.transit.cover({ capacity, bytes })
+      platform.transit.cover(mailboxSizeOf(limits, behavior.mailbox))
     }
     return protocol
   }

@@ -3,7 +3,8 @@
 import type { Address } from '../actors/address.ts'
 import type { Ask } from '../actors/ask.ts'
 import { ASK, FIRST_SENDER, kindIn, wordsOf } from '../frames/frame.ts'
-import { routeOf } from '../moving/live-route.ts'
+import { failOriginalAsk } from '../messaging/remote-ask.ts'
+import { type LiveRoute, routeOf } from '../moving/live-route.ts'
 import { failAsks } from '../supervision/shutdown.ts'
 import type { FailoverThread } from './thread.ts'
 
@@ -14,9 +15,18 @@ const RECHECK_DELAY_MS = 3_000
 export function asksThrough({ asks, routes, platform }: FailoverThread, thread: number): Ask[] {
   const detours = [...routes.all()].filter(({ via, clean, target }) => via === thread && !clean && target !== thread)
   const isOwnAsk = (words: Int32Array): boolean => kindIn(words[1]!) === ASK && words[FIRST_SENDER] === platform.thread
-  const unsent = new Set(detours.flatMap(({ held }) => held.map(wordsOf).filter(isOwnAsk)).map(words => words[5]))
+  const unsent = new Set(
+    detours.flatMap(({ frames }) => [...frames.values().map(wordsOf).filter(isOwnAsk)]).map(words => words[5]),
+  )
   const affected = new Set(detours)
   return [...asks].filter(({ target, number }) => affected.has(routeOf(routes.of(target))!) && !unsent.has(number))
+}
+
+/** Fails the asks of other threads that this one has passed to the route's next hop, whose node is down. */
+export function failForwardedAsks(core: FailoverThread, route: LiveRoute): void {
+  const asks = route.forwardedAsks.splice(0)
+  if (core.peers.hasEnded(route.via) || !core.nodes.isDown(route.via)) return
+  for (const header of asks) failOriginalAsk(core, header, 0, route.address)
 }
 
 /**

@@ -195,7 +195,7 @@ export function newMailbox(by: ScopeOwner): Channel {
   const core = threadOf(by)
   if (core.phase.isStoppingAll) throw new SystemClosed('go: the system is closed')
   // The system's limit may be Infinity or fractional, but a channel needs an integer.
-  const capacity = Math.min(Math.ceil((core.limits.paced ?? core.limits).capacity), Number.MAX_SAFE_INTEGER)
+  const capacity = Math.min(Math.ceil(core.limits.paced.capacity), Number.MAX_SAFE_INTEGER)
   const chan = core.channels.make({ capacity })
   chan.isMailbox = true
   return new Channel(chan, by.cell)

@@ -198,9 +198,9 @@ export class Groups {
   }
   /** Hands a router's held and later messages to the proxy, as it has ended or was last seen on a lost node. */
   noteGone(route: LiveRoute): void {
-    const { address, held } = route
+    const { address, frames } = route
     if (this.#routers.get(address.id)?.noteGone(route) !== true) return
-    for (const frame of route.release(held.length)) if (!this.takeOver(address, frame)) route.hold(frame)
+    for (const frame of frames.drain(frames.count)) if (!this.takeOver(address, frame)) frames.push(frame)
   }
   /** True if a router is known to be gone. It may have left a lost node in time, so this also asks for its location. */
   isGone(router: Address): boolean {

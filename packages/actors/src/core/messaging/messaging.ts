@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - An actor never shares a value with a sender or an asker. Each side has its own copy.
-// - A message ends as a turn, a failed ask or a dead letter.
+// - A message is refused in its sender, or ends as a turn, a failed ask or a dead letter.
 // - The messages of a sender that has just moved are held until its earlier ones have arrived.
 import { argumentList } from '../actors/caller.ts'
 import { ActorRef, refCopier, type RefReceiver } from '../actors/ref.ts'
@@ -13,6 +13,8 @@ import { NotSendable, relocated, TurnEnded } from '../errors.ts'
 import type { Failures } from '../actors/failures.ts'
 import { askOfHeldActor, heldActors } from '../actors/held-actors.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
+import { IS_TIGHT } from '../message-budget.ts'
+import type { Backpressure } from './backpressure.ts'
 import type { Outbound } from './outbound.ts'
 import type { Peers } from '../peers/peers.ts'
 import { FIRST_REMOTE_THREAD, type SystemLimits, type Platform } from '../platform.ts'
@@ -42,6 +44,7 @@ export abstract class Messaging implements RefReceiver {
   abstract readonly peers: Peers
   abstract readonly nodes: MessagingThread['nodes']
   abstract readonly outbound: Outbound
+  abstract readonly backpressure: Backpressure
   abstract readonly failures: Failures
   abstract undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void
 
@@ -74,6 +77,10 @@ export abstract class Messaging implements RefReceiver {
   // ── messages out ──────────────────────────────────────────────────────────────────────────────────────────────
 
   tell(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
+    if (this.platform.budget.words[IS_TIGHT] !== 0) {
+      const refusal = this.backpressure.refusalOf(this.routes.of(to), owner, method, argument)
+      if (refusal !== undefined) throw refusal
+    }
     const { cell } = to
     this.sentMessages = (this.sentMessages + 1) | 0
     const extra = owner?.extra
@@ -280,6 +287,10 @@ export abstract class Messaging implements RefReceiver {
     nested?: NestedAsk,
   ): void {
     let { target: to } = ask
+    if (this.platform.budget.words[IS_TIGHT] !== 0) {
+      const refusal = this.backpressure.refusalOf(to, owner, method, argument)
+      if (refusal !== undefined) return ask.fail(refusal)
+    }
     let head = (method << METHOD_SHIFT) | shape | ASKED
     // While an ask or an earlier message waits in a queue, the dispatcher could forward them in another order.
     if (to.cell?.loaded?.shortcut !== undefined && nested === undefined && owner?.extra?.holds !== true)
@@ -345,6 +356,7 @@ export abstract class Messaging implements RefReceiver {
     const to = address.cell === undefined ? this.routes.of(address) : address
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired', argument)
+    if (this.platform.budget.words[IS_TIGHT] !== 0) this.backpressure.noteForward(owner.address, to)
     this.#pass('forward', to, owner, head, from, argument, givenBytes)
   }
   /**

@@ -5,6 +5,7 @@ import type { Asker } from '../actors/ask.ts'
 import { flushSends } from '../channels/remote/send-order.ts'
 import type { TroupeError } from '../errors.ts'
 import type { HeldFrame } from '../frames/frame.ts'
+import { FrameQueue } from '../frames/frame-queue.ts'
 import { ASKED } from '../frames/message.ts'
 import * as moveFrame from '../frames/move-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
@@ -29,7 +30,7 @@ export class Departure {
   readonly startedAt: number
   readonly timers: readonly UserTimer[]
   /** The mailbox frames that were sent, retained until the actor is known to be live on the target. */
-  readonly sent: HeldFrame[] = []
+  readonly sent: FrameQueue = new FrameQueue()
   /** Calls for the actor that arrived during the move: frames from other threads, and callbacks from this thread. */
   readonly waiting: (HeldFrame | (() => void))[] = []
   /** Set until the actor's values are at their channels. It may use half of the time that is left. */
@@ -96,7 +97,7 @@ export class Departure {
     core.checkpoints.returned(cell)
     this.carried?.takeBack()
     core.routes.settled(route)
-    for (const frame of sent) core.inbound.takeIn(frame, cell)
+    for (const frame of sent.drain()) core.inbound.takeIn(frame, cell)
     for (const timer of timers) core.timers.set(timer, timer.due)
   }
 

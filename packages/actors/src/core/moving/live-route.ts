@@ -4,8 +4,13 @@
 import type { Address, ActorLocation } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type RouteEffect, Route } from './route.ts'
-import type { HeldFrame } from '../frames/frame.ts'
+import { ASK, DEADLINE, FIRST_SENDER, type HeldFrame, kindIn, wordsOf } from '../frames/frame.ts'
+import { FrameQueue } from '../frames/frame-queue.ts'
+import type { FenceKind } from '../frames/move-frame.ts'
 import type { MovingThread } from './thread.ts'
+
+/** Older asks than these have long since arrived. An origin may forward for ever without a fence that confirms it. */
+const MAX_FORWARDED_ASKS = 65_536
 
 /** Returns this thread's route for an actor that has moved. Routes creates the route and stores it on the address. */
 export function routeOf({ route }: Address): LiveRoute | undefined {
@@ -21,8 +26,13 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
    * or 0. The answer to the barrier proves their delivery.
    */
   barrierTicket = 0
-  /** The total length of the frames in `held`. */
-  heldBytes = 0
+  /** All frames that the route holds. `held` has the oldest of them. */
+  readonly frames: FrameQueue
+  /**
+   * The headers of other threads' asks without a deadline that went to `via`, and may not have arrived. If that thread is
+   * lost, only this one knows that they have passed through it.
+   */
+  forwardedAsks: Int32Array[] = []
   /** The fence that was unanswered at the last sweep, and the number of sweeps since the first that found it. */
   #sweptFence = 0
   #sweepsUnanswered = 0
@@ -33,20 +43,28 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   constructor(self: number, address: Address, emit: (effect: RouteEffect, of: Route<HeldFrame>) => void) {
     super(self, address.core.peers.lastReplacement(address.home), emit)
     this.address = address
+    this.frames = new FrameQueue(address.core.platform.budget, this.held)
   }
-  hold(frame: HeldFrame): void {
-    this.held.push(frame)
-    this.heldBytes += frame.length
+  get heldBytes(): number {
+    return this.frames.bytes
   }
-  /** Removes and returns the oldest `count` held frames. */
-  release(count: number): HeldFrame[] {
-    const frames = this.held.splice(0, count)
-    for (const frame of frames) this.heldBytes -= frame.length
-    return frames
+  /** Called before a frame goes to the next hop. */
+  noteSent(frame: HeldFrame): void {
+    const words = wordsOf(frame)
+    if (kindIn(words[1]!) !== ASK || (words[1]! & (DEADLINE << 8)) !== 0 || words[FIRST_SENDER] === this.self) return
+    if (this.forwardedAsks.push(words.slice(0, FIRST_SENDER + 1)) > 2 * MAX_FORWARDED_ASKS)
+      this.forwardedAsks.splice(0, MAX_FORWARDED_ASKS)
   }
-  /** Holds frames ahead of the others. They may be too many for the arguments of `unshift`. */
-  holdFirst(frames: readonly HeldFrame[]): void {
-    for (const frame of frames.concat(this.release(this.held.length))) this.hold(frame)
+  override answered(ticket: number, kind: FenceKind, location: number, epoch: number): void {
+    if (ticket === this.fence) this.forwardedAsks = []
+    super.answered(ticket, kind, location, epoch)
+  }
+  /** Holds frames ahead of the others. */
+  holdFirst(first: readonly HeldFrame[]): void {
+    const { frames } = this
+    const { count } = frames
+    for (const frame of first) frames.push(frame)
+    for (const frame of frames.drain(count)) frames.push(frame)
   }
   /**
    * Also resends an unanswered fence, at doubling intervals. Resending it once after a loss is not enough: a thread

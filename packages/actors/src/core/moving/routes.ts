@@ -27,7 +27,7 @@ import { LiveRoute, routeOf } from './live-route.ts'
 import type { MovingThread } from './thread.ts'
 import { type RouteEffect, HOLD, NOWHERE, type Route } from './route.ts'
 
-/** Each held frame is an object of its own, and counts this many bytes besides its length. */
+/** Against the transit limit, each held frame counts this many bytes besides its length. */
 const HELD_FRAME_BYTES = 96
 /** The interval between sweeps for unused routes. */
 const SWEEP_INTERVAL_MS = 1_000
@@ -91,7 +91,10 @@ export class Routes extends MovedAddresses {
     route.barrierTicket = 0
     const heldFrame = routedCopy(this.core.platform, bytes, words, start, from)
     if (to === HOLD) this.#hold(route, heldFrame)
-    else this.core.outbound.send(to, heldFrame, route.stamp, true)
+    else {
+      route.noteSent(heldFrame)
+      this.core.outbound.send(to, heldFrame, route.stamp, true)
+    }
     return false
   }
 
@@ -108,8 +111,8 @@ export class Routes extends MovedAddresses {
     }
     return true
   }
-  #isFull({ held, heldBytes }: LiveRoute): boolean {
-    return heldBytes + held.length * HELD_FRAME_BYTES >= this.core.platform.transit.bytes
+  #isFull({ frames }: LiveRoute): boolean {
+    return frames.bytes + frames.count * HELD_FRAME_BYTES >= this.core.platform.transit.bytes
   }
   /**
    * Buffers a frame until the moved actor's next hop is known. If its move to an unreachable node is unconfirmed, an
@@ -118,7 +121,7 @@ export class Routes extends MovedAddresses {
   #hold(route: LiveRoute, heldFrame: HeldFrame): void {
     if (route.doubted && !this.core.groups.isKeyed(route) && frame.kindIn(wordsOf(heldFrame)[1]!) === frame.ASK)
       this.core.inbound.undeliverable(heldFrame, 'doubt')
-    else route.hold(heldFrame)
+    else route.frames.push(heldFrame)
   }
   /** Fails the pending asks to an actor whose move to an unreachable node is unconfirmed, unless the actor is keyed. */
   doubted(route: LiveRoute): void {
@@ -137,6 +140,7 @@ export class Routes extends MovedAddresses {
     const to = route?.send()
     if (to !== undefined) {
       if (to === HOLD || to === route!.self) return this.deliverOrHold(route!, to, heldFrame, mustDeliver)
+      route!.noteSent(heldFrame)
       return this.core.outbound.send(to, heldFrame, route!.stamp, false, mustDeliver)
     }
     if (address.cell !== undefined) core.inbound.takeIn(heldFrame, address.cell)
@@ -249,7 +253,7 @@ export class Routes extends MovedAddresses {
       ;[kind, location, epoch] = ['way', this.core.platform.thread, route?.epoch ?? 0]
     }
     if (kind === 'mark') {
-      if (route?.barrierTicket === ticket) route.hasForwarded = false
+      if (route?.barrierTicket === ticket) [route.hasForwarded, route.forwardedAsks] = [false, []]
       return this.core.handoffs.marked(ticket)
     }
     route?.answered(ticket, kind, location, epoch)
@@ -258,16 +262,22 @@ export class Routes extends MovedAddresses {
 
   /** Sends the route's held frames in order, until one must be held again. */
   flush(route: LiveRoute): void {
-    const { held } = route
-    let sentCount = 0
-    for (; sentCount < held.length; sentCount++) {
-      const to = route.send()
-      if (to === HOLD) break
-      const heldFrame = held[sentCount]!
-      if (to === route.self) this.core.inbound.takeIn(heldFrame, route.cell!)
-      else this.core.outbound.resend(to, heldFrame, route.stamp)
+    const { held, frames } = route
+    for (let isOpen = true; isOpen && held.length > 0;) {
+      let sentCount = 0
+      for (; sentCount < held.length; sentCount++) {
+        const to = route.send()
+        isOpen = to !== HOLD
+        if (!isOpen) break
+        const heldFrame = held[sentCount]!
+        if (to === route.self) this.core.inbound.takeIn(heldFrame, route.cell!)
+        else {
+          route.noteSent(heldFrame)
+          this.core.outbound.resend(to, heldFrame, route.stamp)
+        }
+      }
+      frames.take(sentCount)
     }
-    route.release(sentCount) // in one step, as there may be very many
   }
 
   /**
@@ -354,10 +364,14 @@ export class Routes extends MovedAddresses {
       if (reason === 'lost' && address.local && this.core.peers.hasCrashed(route.threadId))
         this.recordLoss(address, route)
       this.core.groups.noteGone(route)
-      for (const heldFrame of route.held) if (isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
+      const controls: HeldFrame[] = []
+      for (const heldFrame of route.frames.drain()) {
+        if (isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
+        else controls.push(heldFrame)
+      }
       this.#drop(route)
       this.core.handoffs.arrivals.ended(route)
-      for (const heldFrame of route.held) if (!isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
+      for (const heldFrame of [...controls, ...route.frames.drain()]) this.core.inbound.undeliverable(heldFrame, reason)
     }
     // Answering the held frames can release others, which create a new route.
     if (this.of(address).route === undefined) this.removeCanonical(address)

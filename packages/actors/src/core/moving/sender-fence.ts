@@ -13,6 +13,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { ActorId } from '../errors.ts'
 import { FLUSH, FLUSHED, MARK, SETTLED, ticketAfter } from '../frames/move-frame.ts'
 import type { HeldFrame } from '../frames/frame.ts'
+import { FrameQueue } from '../frames/frame-queue.ts'
 import type { MovingThread } from './thread.ts'
 
 /**
@@ -173,12 +174,13 @@ export class FlushRounds<Actor> {
  * Holds the frames that a moved actor sends from its new thread, so that they cannot overtake those from its old
  * thread.
  */
-export class SenderFence<Target, Held> {
+export class SenderFence<Target, Held, Queue extends { push(frame: Held): unknown } = Held[]> {
   /** The thread that the actor came from. */
   readonly from: number
   readonly #ask: (target: Target, ticket: number) => void
-  readonly #release: (target: Target, held: Held[]) => void
-  readonly held = new Map<number, { target: Target; held: Held[]; after: (() => void)[] }>()
+  readonly #release: (target: Target, held: Queue) => void
+  readonly #newQueue: () => Queue
+  readonly held = new Map<number, { target: Target; held: Queue; after: (() => void)[] }>()
   /**
    * By recipient (`keyOf`): the id of the ordering marker that the moved actor's old thread sends it. The answer
    * releases the frames held for that recipient.
@@ -194,13 +196,15 @@ export class SenderFence<Target, Held> {
   constructor(
     from: number,
     ask: (target: Target, ticket: number) => void,
-    release: (target: Target, held: Held[]) => void,
+    release: (target: Target, held: Queue) => void,
     keyOf: (target: Target) => unknown = target => target,
+    newQueue = (): Queue => [] as unknown as Queue,
   ) {
     this.from = from
     this.#keyOf = keyOf
     this.#ask = ask
     this.#release = release
+    this.#newQueue = newQueue
   }
 
   /**
@@ -221,12 +225,12 @@ export class SenderFence<Target, Held> {
   after(target: Target, run: () => void): void {
     this.#heldFor(target).after.push(run)
   }
-  #heldFor(target: Target): { held: Held[]; after: (() => void)[] } {
+  #heldFor(target: Target): { held: Queue; after: (() => void)[] } {
     const key = this.#keyOf(target)
     let ticket = this.tickets.get(key)
     if (ticket === undefined) {
       this.tickets.set(key, (ticket = ++this.last))
-      this.held.set(ticket, { target, held: [], after: [] })
+      this.held.set(ticket, { target, held: this.#newQueue(), after: [] })
       this.#ask(target, ticket)
     }
     return this.held.get(ticket)!
@@ -255,7 +259,7 @@ export class SenderFence<Target, Held> {
 // Invariants:
 // - The lowest bit of a barrier's ticket is 0 for a flush, and 1 for one moved actor's frames to one target.
 // - A moved actor is settled once, and has no further cost.
-type Fence = SenderFence<Address, HeldFrame>
+type Fence = SenderFence<Address, HeldFrame, FrameQueue>
 
 export class SenderFences {
   readonly #core: MovingThread
@@ -361,15 +365,16 @@ export class SenderFences {
         outbound.handoff(from, target, MARK, mark * 2 + 1, 0, platform.thread)
       },
       (target, held) => {
-        for (const frame of held) routes.dispatch(target, frame)
+        for (const frame of held.drain()) routes.dispatch(target, frame)
       },
       // Two refs to one actor may have different Address objects.
       ({ id }) => id,
+      () => new FrameQueue(platform.budget),
     )
     cell.ensureExtra().senderFence = senderFence
     this.#fences.set(cell.address.id, { senderFence, cell })
   }
-  protected makeFence(...args: ConstructorParameters<typeof SenderFence<Address, HeldFrame>>): Fence {
+  protected makeFence(...args: ConstructorParameters<typeof SenderFence<Address, HeldFrame, FrameQueue>>): Fence {
     return new SenderFence(...args)
   }
 

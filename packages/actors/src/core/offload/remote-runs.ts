@@ -66,7 +66,7 @@ export class SentRuns {
 
   constructor(core: OffloadThread) {
     this.#core = core
-    this.#budget = new ArgumentBudget((core.limits.paced ?? core.limits).bytes, core.platform.offloading)
+    this.#budget = new ArgumentBudget(core.limits.paced.bytes, core.platform.offloading)
   }
 
   /** Throws MailboxFull if memory is short. */

@@ -237,7 +237,7 @@ export class Offloads {
     const core = this.#core
     return (this.#queue ??= new RunQueue(
       core.platform.offloading,
-      { capacity: core.limits.paced?.runs ?? Infinity, bytes: (core.limits.paced ?? core.limits).bytes },
+      { capacity: core.limits.paced.runs ?? Infinity, bytes: core.limits.paced.bytes },
       resourcesOf(core),
       core,
     ))

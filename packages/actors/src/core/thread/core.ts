@@ -37,6 +37,7 @@ import { locateTargets } from '../failover/lost-targets.ts'
 import { Takeover } from '../failover/takeover.ts'
 import { Inbound } from './inbound.ts'
 import { Mailbox } from '../turns/queues/mailbox.ts'
+import { Backpressure } from '../messaging/backpressure.ts'
 import { Messaging } from '../messaging/messaging.ts'
 import type { LastHandoff } from '../cluster/last-handoff.ts'
 import { Names } from '../cluster/names.ts'
@@ -45,7 +46,7 @@ import { Offloads } from '../offload/runs.ts'
 import { Outbound } from '../messaging/outbound.ts'
 import { Peers } from '../peers/peers.ts'
 import { NOBODY, ThreadIds } from '../peers/thread-ids.ts'
-import type { SystemLimits } from '../platform.ts'
+import { FIRST_REMOTE_THREAD, type SystemLimits } from '../platform.ts'
 import type { ThreadPlatform } from './platform.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { Replacements } from '../peers/replacements.ts'
@@ -126,6 +127,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly lastHandoffs = new Map<string, LastHandoff>()
   readonly deadLetters: DeadLetters
   readonly shedder: Shedder = new Shedder(this)
+  readonly backpressure: Backpressure = new Backpressure(this)
   storeClient: CalledThread['storeClient'] = undefined
   indexes: CalledThread['indexes'] = undefined
   readonly systemAddresses = new Map<number, Address>()
@@ -152,6 +154,7 @@ export class Core extends Messaging implements BalanceThread {
     this.limits = limits
     expectRefusals(limits.refusals)
     platform.transit.cover(limits)
+    platform.budget.open(limits.messageMemory, platform.heapGauge?.bytes)
     this.deadLetters = new DeadLetters(platform)
     this.scheduler = new Scheduler(platform, () => this.deadLetters.publish())
     this.timers = new Timers(platform)
@@ -250,7 +253,11 @@ export class Core extends Messaging implements BalanceThread {
     return awaited(this, this.calls.move(address, to, this.platform.now() + within))
   }
   ready(address: Address): Promise<void> {
-    return awaited(this, this.calls.ready(address))
+    const ready = this.calls.ready(address)
+    return awaited(
+      this,
+      ready.then(() => this.backpressure.untilRoom(address)),
+    )
   }
 
   // ── undeliverable messages ─────────────────────────────────────────────────────────────────────────────────────
@@ -321,6 +328,7 @@ export class Core extends Messaging implements BalanceThread {
   lostThread(thread: number, reason?: unknown, inOrder = false): void {
     while (this.barriers.raised?.has(thread) === true) this.barriers.lift(thread)
     if (!this.peers.lose(thread, inOrder && !this.phase.isStoppingAll)) return
+    if (thread < FIRST_REMOTE_THREAD) this.platform.budget.release(thread)
     this.offloads.lostThread(thread)
     this.cancellations.lostThread(thread)
     this.suspects.lostThread(thread, inOrder)
@@ -382,7 +390,7 @@ export class Core extends Messaging implements BalanceThread {
   // ── pools ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
   newMailbox(): Mailbox {
-    return new Mailbox()
+    return new Mailbox(this.platform.budget, this.platform)
   }
   takeMailbox(): Mailbox {
     return this.#large.pop() ?? this.#mailboxes.pop() ?? this.newMailbox()

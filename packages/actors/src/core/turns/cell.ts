@@ -23,6 +23,7 @@ import type { TurnThread } from './thread.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import * as turns from './turns.ts'
+import { IS_TIGHT } from '../message-budget.ts'
 import type { MailboxSize } from '../transit.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 
@@ -144,8 +145,8 @@ export class Cell implements LiveActor {
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
     if (extra !== undefined && extra.intake?.admits(head, mailbox.count) === false)
       return this.refuse(head, from, argument)
-    // The paced capacity is the lower one. Testing it first keeps the usual path small enough for V8 to inline.
-    if (loaded === undefined || mailbox.count >= loaded.paced.capacity || mailbox.bytes + bytes > loaded.bytes) {
+    // The paced limits are the lower ones. Testing them first keeps the usual path small enough for V8 to inline.
+    if (loaded === undefined || mailbox.count >= loaded.paced.capacity || mailbox.bytes + bytes > loaded.paced.bytes) {
       if (!this.#makeRoom(mailbox, head, from, argument, bytes)) return
     }
     mailbox.push(head, from, argument, bytes)
@@ -186,27 +187,33 @@ export class Cell implements LiveActor {
 
   /** The mailbox's limits for senders that can wait or see a refusal. */
   get paced(): MailboxSize {
-    return this.loaded?.paced ?? this.core.limits.paced ?? this.core.limits
+    return this.loaded?.paced ?? this.core.limits.paced
   }
-  #isFull(queue: Mailbox, head: number, bytes: number): boolean {
+  /** True if more messages wait than a sender that awaits `ready()` would let gather. */
+  get hasBacklog(): boolean {
+    const { mailbox, extra, paced } = this
+    const isLong = (queue: Mailbox | undefined): boolean =>
+      queue !== undefined && (queue.count >= paced.capacity || queue.bytes > paced.bytes)
+    return isLong(mailbox) || isLong(extra?.interleavedQueue) || extra?.parked?.hasBacklog === true
+  }
+  #isFull(queue: Mailbox, bytes: number): boolean {
     if (queue.count === 0) return false
     const limits = this.loaded ?? this.core.limits
-    return queue.count >= limits.capacity || queue.bytes + bytes > limits.bytes || this.#shedsAsk(queue, head)
+    return queue.count >= limits.capacity || queue.bytes + bytes > limits.bytes
   }
-  /** True for an ask behind too many others. Each holds far more memory than its bytes, and would expire anyway. */
+  /** True for an ask behind as many others as the program's limit allows. Each holds far more memory than its bytes. */
   #shedsAsk(queue: Mailbox, head: number): boolean {
-    if ((head & ASKED) === 0 || queue.asks < this.paced.capacity) return false
+    const { capacity } = this.loaded ?? this.core.limits
+    if ((head & ASKED) === 0 || queue.asks < capacity) return false
     // Until a sharded group's proxy knows the shards, it has the asks for all of them.
     const servesKeys = this.extra?.group !== undefined && traitsOf(this.address.protocol)?.userKey === undefined
-    return (
-      !servesKeys ||
-      queue.asks >= Math.min(MAILBOXES_PER_PROXY * this.paced.capacity, this.core.platform.transit.capacity)
-    )
+    return !servesKeys || queue.asks >= Math.min(MAILBOXES_PER_PROXY * capacity, this.core.platform.transit.capacity)
   }
-  /** Applies the behavior's overflow policy if the queue is full. Returns false if the new message is refused. */
+  /** Applies the overflow policy if the queue is at the program's limit. Returns false if the new message is refused. */
   #makeRoom(queue: Mailbox, head: number, from: From, argument: unknown, bytes: number): boolean {
-    if (!this.#isFull(queue, head, bytes)) return true
-    const { loaded, status } = this
+    const { loaded, status, core } = this
+    if (core.platform.budget.words[IS_TIGHT] !== 0 && this.hasBacklog) core.backpressure.noteBacklog(this)
+    if (!this.#isFull(queue, bytes)) return true
     // A message that was accepted before a move must be accepted after it, even if its encoded size is larger.
     if (status === 'arriving' || status === 'moved') return true
     if ((loaded === undefined || loaded.isRouter) && this.#fitsInTransit(queue, head, bytes)) return true
@@ -215,7 +222,7 @@ export class Cell implements LiveActor {
       return false
     }
     const oldest: TakenMessage = { head: 0, from: undefined, argument: undefined }
-    while (this.#isFull(queue, head, bytes)) {
+    while (this.#isFull(queue, bytes)) {
       queue.take(oldest)
       this.refuse(oldest.head, oldest.from, oldest.argument)
     }

@@ -4,7 +4,7 @@
 //
 // Invariants:
 // - The messages of one key keep their order: they return together, ahead of all that have come later.
-// - A refused ask has not run. A refused tell is a dead letter. A wake-up is dropped, as a later sweep repeats it.
+// - A refused ask has not run. A tell is refused only in a close: if it finds no room here, it is spilled (spill.ts).
 import type { Asker, From } from '../../core/actors/ask.ts'
 import { routedCall } from '../../core/actors/call.ts'
 import { JOIN, WAKE } from '../../core/behaviors/built-in.ts'
@@ -12,17 +12,22 @@ import type { Context } from '../../core/context/context.ts'
 import { type ActorId, MailboxFull, OVERLOAD, TroupeError } from '../../core/errors.ts'
 import { ASKED, METHOD_SHIFT, PARCEL } from '../../core/frames/message.ts'
 import { userTargetOf } from '../../core/groups/routed-message.ts'
+import { IS_TIGHT } from '../../core/message-budget.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { KINDS } from '../../core/turns/extra.ts'
 import type { Mailbox, ParkedMessages } from '../../core/turns/queues/mailbox.ts'
+import type { Turn } from '../../core/turns/turn.ts'
 import { receiver, type Sends } from '../host.ts'
 import { KeyMemory } from './key-memory.ts'
-import type { WakeQueue } from './wake-queue.ts'
+import { Spill } from './spill.ts'
+import { POLL_MS, type WakeQueue } from './wake-queue.ts'
 
 /** What parking takes beyond the bytes of a message. */
 const MESSAGE_BYTES = 256
 /** `ready()` waits while parked messages take more than this share of their limit. */
 const CROWDED_SHARE = 1 / 16
+/** How many spilled messages return to the router at a time. */
+const RETURNED_BATCH = 512
 const REASONS = {
   store: 'too many keys are waiting for the store; try again later',
   thread: 'its thread is overloaded; try again later',
@@ -46,9 +51,11 @@ export interface ParkedMessage {
 type KeyStorage = 'memory' | 'stored' | 'evictable'
 /** What `keyGate` gives the router of a group. */
 export interface RouterGate {
+  /** Call this first, for each message to a key. If it returns true, the message waits behind others, and the turn must end. */
+  trySpill(ctx: Sends, key: string): boolean
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
-  /** Parks the turn's message until `release` or `reject`, or refuses it if memory is short. The turn must then end. */
+  /** Parks the turn's message until `release` or `reject`, or refuses an ask if memory is short. The turn must then end. */
   hold(ctx: Sends, key: string): void
   /** Fails the key's parked asks with `error`. Its tells become dead letters. */
   reject(key: string, error: TroupeError): void
@@ -69,7 +76,8 @@ export function keyGate(ctx: Sends, group: string, storage: KeyStorage = 'memory
 }
 
 export class KeyGate implements RouterGate, ParkedMessages {
-  count = 0
+  #parkedCount = 0
+  #spill: Spill | undefined = undefined
   readonly #cell: Cell
   readonly #queue: WakeQueue
   readonly #isStored: boolean
@@ -88,6 +96,9 @@ export class KeyGate implements RouterGate, ParkedMessages {
     queue.isEvictable ||= storage === 'evictable'
   }
 
+  get count(): number {
+    return this.#parkedCount + (this.#spill?.messages.count ?? 0)
+  }
   /** Ends the wait for the released keys. Returns false if one of them has not started yet. */
   tryEndSpawning(): boolean {
     const { status, turns, mailbox, extra } = this.#cell
@@ -98,19 +109,55 @@ export class KeyGate implements RouterGate, ParkedMessages {
     return extra!.firstChild?.status !== 'placed'
   }
   get isCrowded(): boolean {
-    const { memory } = this.#queue
+    const { memory, pressure, isEvictable } = this.#queue
+    // No key would leave to make room, so a sender could wait for ever. The budget of the process stops it instead.
+    if (pressure === 'full' && !isEvictable) return false
     return this.count > 0 && memory.parkedBytes > CROWDED_SHARE * memory.maxParkedBytes
+  }
+  get hasBacklog(): boolean {
+    return this.#spill !== undefined || this.isCrowded
   }
   has(key: string): boolean {
     return this.#latest.has(key)
   }
   hasMessageFrom(isSender: (from: From) => boolean): boolean {
+    if (this.#spill?.messages.some((_, from) => isSender(from)) === true) return true
     return this.#latest.values().some(latest => newestFirst(latest).some(({ from }) => isSender(from)))
   }
   reserve(): () => void {
     const done = (): void => this.#queue.onLoaded(done)
     this.#queue.onLoading(done)
     return done
+  }
+
+  trySpill(ctx: Sends, key: string): boolean {
+    if (this.#spill?.precedes(key, turnOf(ctx)) !== true) return false
+    this.#spillTurn(turnOf(ctx), key)
+    return true
+  }
+  #spillTurn(turn: Turn, key: string): void {
+    const cell = this.#cell
+    if (this.#spill === undefined) {
+      const spill = (this.#spill = new Spill(cell, head => this.#queueFor(head)))
+      cell.core.later(POLL_MS, () => this.#returnSpilled(spill))
+    }
+    this.#spill.add(key, turn)
+    turn.forwarded()
+    if (cell.core.platform.budget.words[IS_TIGHT] !== 0) cell.core.backpressure.noteBacklog(cell)
+  }
+  /** Runs again and again, until the spill is empty. */
+  #returnSpilled(spill: Spill): void {
+    if (spill !== this.#spill) return
+    if (spill.messages.count === 0) return void (this.#spill = undefined)
+    const { core, status } = this.#cell
+    const { memory } = this.#queue
+    if (status === 'running' && memory.parkedBytes <= memory.maxParkedBytes) {
+      spill.returnSome(RETURNED_BATCH)
+      this.#proceed()
+    }
+    const again = (): void => this.#returnSpilled(spill)
+    if (this.#cell.queued) void core.platform.yieldToEventLoop().then(again)
+    else core.later(POLL_MS, again)
   }
 
   parks(ctx: Sends, key: string): boolean {
@@ -128,24 +175,26 @@ export class KeyGate implements RouterGate, ParkedMessages {
   hold(ctx: Sends, key: string): void {
     this.#park(ctx, key)
   }
-  /** Parks the turn's message for a key. Returns undefined if the message is refused. */
+  /** Parks the turn's message for a key. Returns undefined if the message is refused or spilled. */
   #park(ctx: Sends, key: string): ParkedMessage | undefined {
     const { memory } = this.#queue
-    const turn = (ctx as unknown as Context).turn!
-    const { asker, from, argument, bytes } = turn
+    const turn = turnOf(ctx)
+    // A message that has returned cannot go behind the spilled ones. There are few of those at a time.
+    const isFull = memory.parkedBytes > memory.maxParkedBytes && this.#spill?.hasReturned(turn) !== true
+    if (isFull && turn.asker === undefined) return void this.#spillTurn(turn, key)
+    const { from, argument, bytes } = turn
     const head = turn.head & ~PARCEL
     const trace = this.#queueFor(head).takenTrace
     const earlier = this.#latest.get(key)
     const message = { gate: this, key, head, from, argument, bytes, trace, earlier, isParked: true }
     turn.forwarded()
-    const isFull = memory.parkedBytes > memory.maxParkedBytes
     // Tells must not crowd out asks, least of all those of the handlers that they wait for.
-    if (isFull && (asker === undefined || memory.parkedBytes > (1 + CROWDED_SHARE) * memory.maxParkedBytes)) {
+    if (isFull && memory.parkedBytes > (1 + CROWDED_SHARE) * memory.maxParkedBytes) {
       this.#report(message, 'memory')
       return undefined
     }
     this.#latest.set(key, message)
-    this.count++
+    this.#parkedCount++
     memory.parkedBytes += sizeOf(message)
     return message
   }
@@ -166,11 +215,14 @@ export class KeyGate implements RouterGate, ParkedMessages {
     this.#proceed()
   }
   putBackAll(): void {
+    this.#spill?.returnAll()
+    this.#spill = undefined
     for (const key of [...this.#latest.keys()].toReversed()) this.#putBack(key)
   }
   #putBack(key: string): void {
     for (const message of newestFirst(this.#latest.get(key))) {
       this.#queueFor(message.head).unshift(message, message.bytes, message.trace)
+      this.#spill?.noteReturn(message)
       this.#remove(message)
     }
     this.#latest.delete(key)
@@ -204,7 +256,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   #remove(message: ParkedMessage): void {
     message.isParked = false
     message.argument = undefined
-    this.count--
+    this.#parkedCount--
     this.#queue.memory.parkedBytes -= sizeOf(message)
   }
   /** Lets the router take its messages, and answer those who wait in `ready()`. */
@@ -232,6 +284,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
 }
 
+const turnOf = (ctx: Sends): Turn => (ctx as unknown as Context).turn!
 const sizeOf = ({ bytes }: ParkedMessage): number => bytes + MESSAGE_BYTES
 
 function* newestFirst(latest: ParkedMessage | undefined): Generator<ParkedMessage> {

@@ -3,7 +3,8 @@
 //
 // Invariants:
 // - Work that has begun goes first, as it holds memory meanwhile. Other asks and tells take turns.
-// - In a full heap, keys that can leave again still wake a few at a time. All other new keys are refused.
+// - In a full heap, keys that can leave again still wake a few at a time. All other new keys wait: their asks
+//   are refused, and their tells stay parked.
 // - Keys that stay because they have work do not keep others out, as that work may be waiting for those.
 // - An ask that waits is refused only by the rule of all queues. So it outwaits a store that is down.
 // - Without a heap to measure, as in a simulation, nothing waits.
@@ -181,7 +182,8 @@ export class WakeQueue {
     return this.#congestion.refusesQueued(asker, now, begun.count + asks.count - 1, this.#served)
   }
   #refuseAll(): void {
-    for (const line of ['begun', 'asks', 'tells'] as const)
+    const lines: Line[] = this.memory.core.phase.isStopping ? ['begun', 'asks', 'tells'] : ['begun', 'asks']
+    for (const line of lines)
       for (let first = this.#first(line); first !== undefined; first = this.#first(line)) first.gate.refuse(first)
   }
   /** Returns the oldest message of a line that is still parked. */

@@ -68,7 +68,8 @@ export function topActors(
 
 function rowOf(cell: Cell, profile: Profile): ActorRowWire {
   const queued = queuedAt(cell)
-  const limits = cell.loaded ?? cell.core.limits
+  const own = cell.loaded ?? cell.core.limits
+  const limits = own.bytes < Infinity ? own : cell.paced
   const capacity = queued > 0 ? Math.round(queued / fullnessOf(cell, limits)) : limits.capacity
   return {
     ...labelOf(cell),

@@ -76,6 +76,8 @@ export interface HubDeps {
   readonly tables: { readonly places: RemoteThreads; readonly protocols: Symbols; readonly methods: Symbols }
   readonly codec: Codec
   readonly stops: SharedArrayBuffer
+  /** True while this process has no memory for further messages to one of its threads. */
+  isFull(thread: number): boolean
   readonly replaced: SharedArrayBuffer
   /**
    * Returns the shared memory that records what a local thread has sent and received on its own sockets to other nodes.
@@ -239,16 +241,19 @@ export class Hub {
     peer.touched = true
     this.#touched.push(peer)
   }
-  /** Flushes the links, and lets other nodes resume sending to threads whose backlog has drained. */
+  /** Flushes the links, and tells other nodes when to pause and to resume sending to a thread. */
   flush(): void {
+    // Frames on a direct path do not pass `#deliver`.
+    for (let thread = 0; thread < this.#lanes.lives; thread++)
+      if (this.#deps.isFull(thread) && !this.#lanes.gone(thread)) this.#pause(thread)
+    for (const thread of this.#stopped) {
+      if (this.#lanes.backlog(thread).bytes > LOW_BYTES || this.#deps.isFull(thread)) continue
+      this.#stopped.delete(thread)
+      this.#broadcastRecord(FLOW, packRecord([thread, false]))
+    }
     for (const peer of this.#touched.splice(0)) {
       peer.touched = false
       peer.link?.flush()
-    }
-    for (const thread of this.#stopped) {
-      if (this.#lanes.backlog(thread).bytes > LOW_BYTES) continue
-      this.#stopped.delete(thread)
-      this.#broadcastRecord(FLOW, packRecord([thread, false]))
     }
   }
 
@@ -339,9 +344,13 @@ export class Hub {
     // A frame with a sequence number keeps SYSTEM_BIT, because user and system frames are numbered separately.
     const flags = (last & NUMBERED_BIT) === 0 ? 0 : last & (NUMBERED_BIT | SYSTEM_BIT)
     this.#sender.pass(incarnation, bytes, at, length, (last & NUMBER_BITS) | flags, isSystem)
-    if (this.#stopped.has(incarnation) || this.#lanes.backlog(incarnation).bytes < HIGH_BYTES) return
-    this.#stopped.add(incarnation)
-    this.#broadcastRecord(FLOW, packRecord([incarnation, true]))
+    if (!this.#stopped.has(incarnation) && this.#lanes.backlog(incarnation).bytes >= HIGH_BYTES)
+      this.#pause(incarnation)
+  }
+  #pause(thread: number): void {
+    if (this.#stopped.has(thread)) return
+    this.#stopped.add(thread)
+    this.#broadcastRecord(FLOW, packRecord([thread, true]))
   }
   #keep(incarnation: number, last: number, kind: number, copy: Uint8Array<ArrayBuffer>): void {
     const early = this.#early.get(incarnation) ?? []

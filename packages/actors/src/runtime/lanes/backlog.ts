@@ -5,10 +5,12 @@
 // - `messages` and `bytes` count exactly the frames that were pushed and not yet shifted, at their padded size.
 // - The front frame stays whole until `shift`, even while its fragments are being sent (`sent` counts their bytes).
 // - As in the ring, a frame starts 8-aligned and its first word is its length.
+// - The budget counts each chunk until its last frame has left.
 // - A frame above CHUNK_BYTES has a chunk of its own, which `shift` frees. A temporary buffer becomes that chunk.
 
 import type { Receive } from './lane.ts'
 import { allocate, claim, copyBytes, free } from '../../core/buffers.ts'
+import type { MessageBudget } from '../../core/message-budget.ts'
 
 const CHUNK_BYTES = 64 * 1024
 /** Up to this many bytes, a loop over words is faster than creating a view for `set` (measured). */
@@ -57,6 +59,11 @@ export class Backlog {
   #last: Chunk = EMPTY
   /** One chunk kept for reuse, so that a backlog that stays at its limit allocates nothing. */
   #spare: Chunk | undefined
+  readonly #budget: MessageBudget | undefined
+
+  constructor(budget?: MessageBudget) {
+    this.#budget = budget
+  }
 
   push(words: Int32Array, bytes: Uint8Array, length: number): void {
     const size = padded(length)
@@ -98,6 +105,7 @@ export class Backlog {
     if (chunk.next === undefined) this.#last = EMPTY
     chunk.next = undefined
     chunk.read = chunk.written = 0
+    this.#budget?.addPacked(-chunk.bytes.length)
     if (chunk.bytes.length === CHUNK_BYTES) this.#spare = chunk
     else free(chunk.bytes)
   }
@@ -120,6 +128,7 @@ export class Backlog {
     if (this.messages === 0) this.#first = chunk
     else this.#last.next = chunk
     this.#last = chunk
+    this.#budget?.addPacked(chunk.bytes.length)
   }
 }
 

@@ -11,6 +11,7 @@
 // - Until `reclaim`, frames to a dead thread are accepted: their senders would take a refusal for a full queue.
 
 import { HUB } from '../../core/peers/thread-ids.ts'
+import type { MessageBudget } from '../../core/message-budget.ts'
 import { TransitLimit } from '../../core/transit.ts'
 import { Backlog } from './backlog.ts'
 import type { Receive } from './lane.ts'
@@ -37,6 +38,7 @@ export class Lanes {
   /** Called when the thread table has changed, after all `onGone` and `onReplacement` calls. */
   onChange: (() => void) | undefined
   readonly #limits: LaneLimits
+  readonly #budget: MessageBudget | undefined
   readonly #words: Int32Array
   readonly #dirtyAt: number
   readonly #dirtyWords: number
@@ -63,11 +65,12 @@ export class Lanes {
   /** Frames for threads that died before a lane to them was opened. Such a lane may belong to another thread by now. */
   readonly #unsent = new Map<number, Backlog>()
 
-  constructor(memory: SharedMemory, self: number, limits: LaneLimits = new TransitLimit()) {
+  constructor(memory: SharedMemory, self: number, limits: LaneLimits = new TransitLimit(), budget?: MessageBudget) {
     this.memory = memory
     this.self = self
     this.slot = memory.threadTable.enter(self)
     this.#limits = limits
+    this.#budget = budget
     this.#words = memory.threadTable.words
     this.#dirtyAt = memory.threadTable.dirtyAt(this.slot)
     this.#dirtyWords = (memory.slots + 31) >> 5
@@ -203,7 +206,7 @@ export class Lanes {
   /** Holds the frame in the scratch buffer for `reclaim`. Returns false if it is refused. */
   #holdUnsent(to: number, length: number, mustDeliver: boolean): boolean {
     if (this.#reclaimed[to] === true) return false
-    const unsent = this.#unsent.get(to) ?? new Backlog()
+    const unsent = this.#unsent.get(to) ?? new Backlog(this.#budget)
     if (!mustDeliver && unsent.messages > 0 && unsent.bytes + length > this.#limits.bytes) return false
     this.#unsent.set(to, unsent)
     unsent.push(this.#scratchWords, this.#scratch, length)
@@ -329,7 +332,7 @@ export class Lanes {
       throw new Error(`no lane from thread ${this.self} to ${to}`)
     if (threadTable.gone(to)) return undefined
     if (threadTable.state(to) === 'starting') threadTable.demand(to)
-    return (this.#writers[to] = new LaneWriter(this.memory, this.self, to, this.#limits))
+    return (this.#writers[to] = new LaneWriter(this.memory, this.self, to, this.#limits, this.#budget))
   }
 
   #adopt(frame: Uint8Array): void {

@@ -14,6 +14,7 @@ import type { ServedThread } from '../../core/thread/platform.ts'
 import { NotSendable } from '../../core/errors.ts'
 import { SESSION_LIMITS } from '../../core/links/session.ts'
 import { FIRST_REMOTE_THREAD, MAX_REMOTE_FRAME_BYTES, type Packed } from '../../core/platform.ts'
+import type { MessageBudget } from '../../core/message-budget.ts'
 import type { TransitLimit } from '../../core/transit.ts'
 import { Backlog, copyFrame } from './backlog.ts'
 import type { Codec } from '../codec/codec.ts'
@@ -49,8 +50,6 @@ export type PostToHub = (bytes: Uint8Array, length: number, system: boolean, mus
 export interface RemotePath {
   /** True if a user frame of `length` bytes can be sent now. */
   takes(length: number): boolean
-  /** True if a frame is too large for this direct connection, and must go through the nodes' networking threads. */
-  isLarge(length: number): boolean
   /** Sends the frame, including its trailer word, at the start of a scratch buffer. Never refuses it. */
   send(words: Int32Array, bytes: Uint8Array, length: number, system: boolean): void
 }
@@ -66,6 +65,7 @@ export class RemoteLanes {
   readonly #post: PostToHub
   readonly #codec: Codec
   readonly #limit: TransitLimit
+  readonly #budget: MessageBudget
   /** One word for each remote thread, nonzero while its user frames must wait. */
   readonly #stops: Int32Array
   /** The user frames that wait for each remote thread, including their trailer words. */
@@ -78,8 +78,9 @@ export class RemoteLanes {
   #source: Uint8Array = this.#bytes
   #sourceWords: Int32Array = this.#words
 
-  constructor(post: PostToHub, codec: Codec, stops: SharedArrayBuffer, limit: TransitLimit) {
+  constructor(post: PostToHub, codec: Codec, stops: SharedArrayBuffer, limit: TransitLimit, budget: MessageBudget) {
     this.#limit = limit
+    this.#budget = budget
     this.#post = post
     this.#codec = codec
     this.#stops = new Int32Array(stops)
@@ -106,12 +107,15 @@ export class RemoteLanes {
     if (this.#bytes.length > MAX_SCRATCH_BYTES) this.#resize(SCRATCH_BYTES)
     return posted
   }
+  /** Returns the bytes that wait for a remote thread. */
+  backlogTo(thread: number): number {
+    return this.#waiting.get(thread)?.bytes ?? 0
+  }
   sentTo(thread: number): number {
     return this.#sent[thread - FIRST_REMOTE_THREAD] ?? 0
   }
   /** True if a user frame of `length` bytes can be sent to thread `to` now. */
   #isFree(to: number, path: RemotePath | undefined, length: number): boolean {
-    if (path !== undefined && !path.isLarge(length)) return path.takes(length)
     return Atomics.load(this.#stops, to - FIRST_REMOTE_THREAD) === 0 && (path === undefined || path.takes(length))
   }
   #send(path: RemotePath | undefined, length: number, system: boolean, mustDeliver: boolean): boolean {
@@ -120,7 +124,7 @@ export class RemoteLanes {
     return true
   }
   #wait(to: number, known: Backlog | undefined, length: number, mustDeliver: boolean): boolean {
-    const waiting = known ?? new Backlog()
+    const waiting = known ?? new Backlog(this.#budget)
     if (!mustDeliver && waiting.messages > 0 && waiting.bytes + length > this.#limit.bytes) return false
     if (known === undefined) this.#waiting.set(to, waiting)
     waiting.push(this.#words, this.#bytes, length)

@@ -16,6 +16,7 @@ import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
 import { copyBytes } from '../../core/buffers.ts'
+import type { MessageBudget } from '../../core/message-budget.ts'
 import { BLOCK_BYTES, type Blocks } from './blocks.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
 
@@ -59,8 +60,9 @@ export class LaneWriter {
   readonly #maxBatch: number
   #batch = FIRST_BATCH_BYTES
   #flushesOnOneCore = 0
-  #system = new Backlog()
-  #user = new Backlog()
+  readonly #budget: MessageBudget | undefined
+  #system: Backlog
+  #user: Backlog
   /**
    * Backlogs from before a `barrier()` call, in sending order. They drain before any later frame, even a system frame.
    */
@@ -73,7 +75,7 @@ export class LaneWriter {
   #refused = false
 
   /** Opens the writing end of the shared-memory queue from thread `from` to thread `to`. */
-  constructor(memory: SharedMemory, from: number, to: number, limits: LaneLimits) {
+  constructor(memory: SharedMemory, from: number, to: number, limits: LaneLimits, budget?: MessageBudget) {
     const { threadTable } = memory
     this.from = from
     this.to = to
@@ -82,6 +84,9 @@ export class LaneWriter {
     this.#threadTable = threadTable
     const { header, words, bytes } = memory.lane(this.#fromSlot, this.#toSlot)
     this.#limits = limits
+    this.#budget = budget
+    this.#system = new Backlog(budget)
+    this.#user = new Backlog(budget)
     // A link is slower than a ring, and its backpressure should reach the sender soon.
     this.#blocks = from === HUB || to === HUB ? undefined : memory.blocks
     this.#header = header
@@ -129,8 +134,8 @@ export class LaneWriter {
   barrier(): void {
     if (this.#system.messages > 0) this.#ahead.push({ queue: this.#system, flag: SYSTEM })
     if (this.#user.messages > 0) this.#ahead.push({ queue: this.#user, flag: 0 })
-    this.#system = new Backlog()
-    this.#user = new Backlog()
+    this.#system = new Backlog(this.#budget)
+    this.#user = new Backlog(this.#budget)
   }
 
   /** Publishes the written frames and wakes the consumer. Does nothing if this thread was declared lost. */

@@ -70,6 +70,11 @@ export class SimHub implements HubLanes, Stepper {
       tables: { places: texts, protocols, methods },
       codec,
       stops: this.#stops,
+      isFull: thread => {
+        const isFull = world.threads[0]!.budget.isClosedTo(thread)
+        if (isFull && this.#nextPollAt === Infinity) this.#nextPollAt = world.now + POLL_INTERVAL_MS
+        return isFull
+      },
       replaced: this.#replaced,
       paths: thread => {
         const { pathMemory } = world.threads[thread]!
@@ -86,16 +91,20 @@ export class SimHub implements HubLanes, Stepper {
 
   /** Connects a thread to this hub (its node's networking thread), with a message queue in each direction. */
   connect(thread: SimThread): void {
-    const lane = (this.#lanes[thread.thread] = this.world.lane())
+    const lane = (this.#lanes[thread.thread] = this.world.lane(thread.budget))
     const post = (bytes: Uint8Array, length: number, system: boolean, kept: boolean): boolean =>
       lane.post(bytes, length, system, this.#arrivalTime(), kept)
-    thread.join(this.world.lane(), new RemoteLanes(post, thread.codec, this.#stops, this.world.transit), {
-      post: (bytes, length, system) => void post(bytes, length, system, true),
-      publish() {
-        lane.publish()
-        return true
+    thread.join(
+      this.world.lane(),
+      new RemoteLanes(post, thread.codec, this.#stops, this.world.transit, thread.budget),
+      {
+        post: (bytes, length, system) => void post(bytes, length, system, true),
+        publish() {
+          lane.publish()
+          return true
+        },
       },
-    })
+    )
   }
   /** True if another node holds the name registry. */
   get isReplaced(): boolean {

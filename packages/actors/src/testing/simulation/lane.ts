@@ -5,6 +5,8 @@
 // - A system frame may overtake user frames, but no later frame overtakes it.
 // - No frame overtakes the frames before a barrier.
 // - A user frame that exceeds the limits is refused, unless the user queue is empty.
+import type { MessageBudget } from '../../core/message-budget.ts'
+
 export interface SimFrame {
   readonly bytes: Uint8Array
   readonly words: Int32Array
@@ -26,6 +28,8 @@ export class SimLane {
   readonly #limits: SimLaneLimits
   protected readonly user: SimFrame[] = []
   protected readonly system: SimFrame[] = []
+  /** The budget of the sending thread, which counts the user frames. */
+  budget: MessageBudget | undefined
   #userBytes = 0
   #lastUser = 0
   #lastSystem = 0
@@ -59,6 +63,7 @@ export class SimLane {
       this.#lastUser = Math.max(at, this.#lastUser, this.#lastSystem)
       this.user.push({ bytes: copy, words, at: this.#lastUser })
       this.#userBytes += length
+      this.budget?.addPacked(length)
     }
     return true
   }
@@ -72,6 +77,9 @@ export class SimLane {
   get next(): number {
     return Math.min(this.system[0]?.at ?? Infinity, this.user[0]?.at ?? Infinity)
   }
+  get bytes(): number {
+    return this.#userBytes
+  }
   get size(): number {
     return this.system.length + this.user.length
   }
@@ -82,7 +90,9 @@ export class SimLane {
     if (queue.length === 0 || queue[0]!.at > now) return undefined
     const frame = queue.shift()!
     this.taken++
-    if (queue === this.user) this.#userBytes -= frame.bytes.length
+    if (queue !== this.user) return frame
+    this.#userBytes -= frame.bytes.length
+    this.budget?.addPacked(-frame.bytes.length)
     return frame
   }
 

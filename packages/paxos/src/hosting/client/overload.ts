@@ -4,10 +4,11 @@
 // Invariants:
 // - Only asks that were never sent are refused, so `ran` is 'no'.
 // - A call is refused only when the group could take it. While the group is silent, calls wait and fail with NoQuorum.
-// - Tells wait. Beyond a fixed limit they stay in the mailbox, as long as the group answers.
+// - Tells wait. Beyond a fixed limit they stay in the mailbox. If the group is silent, they are set aside, so that
+//   calls for repair get through.
 import { Expired } from '@troupe/actors'
 import { intake } from '@troupe/actors/hosting'
-import { clock, congestion, countRefusal, isEssentialHandler } from '@troupe/actors/internal'
+import { clock, congestion, countRefusal, isEssentialHandler, keyGate } from '@troupe/actors/internal'
 import { countWaiting, type ProxyContext, type WaitingCall } from './calls.ts'
 import { GroupRefused } from '../group-errors.ts'
 import type { CallKind } from './window.ts'
@@ -18,9 +19,17 @@ const MAX_PAUSE_MS = 5_000
 /** The cause that marks a refusal for overload. An actor that lets one escape is not restarted. */
 export const OVERLOAD = 'overload'
 
-/** Throws GroupRefused if the proxy holds as many calls as it may. */
-export function admit(ctx: ProxyContext): void {
-  if (countWaiting(ctx.state) < MAX_WAITING_CALLS) return
+/** If the proxy holds as many calls as it may, sets a tell aside and returns false, or throws GroupRefused for an ask. */
+export function admit(ctx: ProxyContext, isAsk: boolean): boolean {
+  const { state } = ctx
+  if (countWaiting(state) < MAX_WAITING_CALLS) return true
+  if (!isAsk) {
+    const gate = keyGate(ctx, state.group)
+    if (!gate.trySpill(ctx, '')) gate.hold(ctx, '')
+    state.hasTells = true
+    paceTells(ctx)
+    return false
+  }
   throw refusal(ctx, `${MAX_WAITING_CALLS} calls wait for its replicas already, which is the limit; send less`)
 }
 
@@ -30,6 +39,7 @@ export function paceTells(ctx: ProxyContext): void {
   const isFull = state.hasTells && countWaiting(state) >= MAX_WAITING_CALLS
   const mailbox = intake(ctx) // from its first call on, the mailbox sheds load too
   if (!isFull && state.fullSince === undefined) return
+  if (!isFull) keyGate(ctx, state.group).putBackAll()
   const now = clock(ctx)
   state.fullSince = isFull ? (state.fullSince ?? now) : undefined
   mailbox.isPaused = state.fullSince !== undefined && now - state.fullSince < MAX_PAUSE_MS

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { ASKED, METHOD_SHIFT } from '../../frames/message.ts'
+import { MessageBudget } from '../../message-budget.ts'
 import { Intake } from './intake.ts'
 import { Mailbox, type TakenMessage } from './mailbox.ts'
 
@@ -11,7 +12,7 @@ const [ask, tell, otherAsk] = [
 ]
 
 test('a limit refuses the asks of its handler that wait behind it, and keeps all else in order', () => {
-  const mailbox = new Mailbox()
+  const mailbox = new Mailbox(new MessageBudget(), undefined as never)
   const refused: number[] = []
   const intake = new Intake({ mailbox, refuse: head => void refused.push(head) }, LIMITED)
   for (const [n, head] of [ask, tell, ask, tell, otherAsk, ask].entries()) mailbox.push(head, undefined, n, 10 ** n)

@@ -34,7 +34,7 @@ export class Intake {
   limit(max: number): void {
     this.#max = max
     const { mailbox } = this.#owner
-    if (mailbox === undefined || mailbox.count <= max) return
+    if (mailbox === undefined || mailbox.count <= max || mailbox.asks === 0) return
     const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
     const refused: TakenMessage[] = []
     let kept = 0

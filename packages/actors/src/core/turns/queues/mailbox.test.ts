@@ -2,6 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { From } from '../../actors/ask.ts'
+import { MessageBudget } from '../../message-budget.ts'
 import { Mailbox, type TakenMessage } from './mailbox.ts'
 
 interface Message {
@@ -12,12 +13,13 @@ interface Message {
 const message = fc.record({ head: fc.nat(2 ** 30), argument: fc.anything(), bytes: fc.nat(10_000) })
 /** Null takes a message out. */
 const steps = fc.array(fc.oneof(message, message, fc.constant(null)), { maxLength: 400 })
+const newMailbox = (): Mailbox => new Mailbox(new MessageBudget(), undefined as never)
 const nothing = (): TakenMessage => ({ head: 0, from: undefined, argument: undefined })
 
 test('first in, first out; count and bytes are those of what waits', () => {
   fc.assert(
     fc.property(steps, list => {
-      const mailbox = new Mailbox()
+      const mailbox = newMailbox()
       const model: (Message & { from: From })[] = []
       for (const step of list) {
         if (step !== null) {
@@ -41,7 +43,7 @@ test('first in, first out; count and bytes are those of what waits', () => {
 })
 
 test('it grows, and is small enough for the pool only until then', () => {
-  const mailbox = new Mailbox()
+  const mailbox = newMailbox()
   expect(mailbox.small).toBe(true)
   const taken = nothing()
   for (let i = 0; i < 5_000; i++) mailbox.push(i, undefined, i, 1)
@@ -54,7 +56,7 @@ test('it grows, and is small enough for the pool only until then', () => {
 })
 
 test('what has been taken is not kept alive', async () => {
-  const mailbox = new Mailbox()
+  const mailbox = newMailbox()
   const gone: WeakRef<object>[] = []
   ;(() => {
     for (let i = 0; i < 100; i++) {

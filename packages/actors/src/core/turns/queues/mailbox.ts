@@ -1,12 +1,16 @@
 // An actor's message queue: a growing ring buffer with four slots per message (head, from, argument, bytes), so that a
-// message needs no object. Idle actors return their mailboxes to the thread's pool.
+// message needs no object. Idle actors return their mailboxes to the thread's pool. Once a thread's messages take much of
+// its heap, a long mailbox keeps further ones behind the ring, encoded and outside the heap.
 //
 // Invariants:
 // - Unused slots hold no references, so the mailbox keeps nothing alive.
-// - `bytes` is the sum of the queued messages' sizes.
+// - `count`, `bytes` and `asks` include the packed messages. The ring is empty only if the whole mailbox is.
+// - The budget counts each message until it is taken, so a mailbox must be emptied before it is dropped.
 // - The mailbox enforces no limit. The cell checks the limits before `push`.
 import type { From } from '../../actors/ask.ts'
-import { ASKED } from '../../frames/message.ts'
+import { ASKED, TIMED } from '../../frames/message.ts'
+import type { MessageBudget } from '../../message-budget.ts'
+import { type ArgumentPacker, PackedMessages } from './packed-messages.ts'
 
 /** The caller-supplied object into which `take` writes a message. */
 export interface TakenMessage {
@@ -20,11 +24,19 @@ export interface ParkedMessages {
   readonly count: number
   /** True if senders that can wait should. */
   readonly isCrowded: boolean
+  /** True if senders must be refused once the budget of the process is tight. */
+  readonly hasBacklog: boolean
   hasMessageFrom(isSender: (from: From) => boolean): boolean
   /** Returns them to the front of their queues. */
   putBackAll(): void
 }
 
+/** What a message takes of the heap beyond its size: its slots in a ring that is partly empty. */
+const SLOTS_HEAP_BYTES = 48
+/** What an ask takes beyond that, even if it is packed: its record, its promise and the code that awaits it. */
+const ASK_HEAP_BYTES = 512
+/** A smaller mailbox would take more heap if it were packed. */
+const MIN_PACKED_BYTES = 512
 const STRIDE = 4
 const MIN_SLOTS = 4 * STRIDE
 /** An empty mailbox keeps at most this many slots, so that the memory of a burst is freed. */
@@ -43,37 +55,88 @@ export class Mailbox {
   #slots: unknown[] = new Array<unknown>(MIN_SLOTS).fill(undefined)
   #first = 0
   #mask = MIN_SLOTS - 1
+  /** The number of messages in the ring. */
+  #length = 0
+  /** The messages behind those of the ring. Undefined if there are none. */
+  #packed: PackedMessages | undefined = undefined
+  readonly #budget: MessageBudget
+  readonly #packer: ArgumentPacker
   count = 0
   bytes = 0
   /** How many of the messages are asks. */
   asks = 0
 
+  constructor(budget: MessageBudget, packer: ArgumentPacker) {
+    this.#budget = budget
+    this.#packer = packer
+  }
+
   push(head: number, from: From, argument: unknown, bytes: number): void {
-    if (this.count * STRIDE > this.#mask) this.#grow()
-    const slots = this.#slots
-    const at = (this.#first + this.count * STRIDE) & this.#mask
-    slots[at] = head
-    slots[at + 1] = from
-    slots[at + 2] = argument
-    slots[at + 3] = bytes
+    const budget = this.#budget
+    if (this.#packed !== undefined || (budget.heap > budget.packsAbove && this.#isWorthPacking(head))) {
+      ;(this.#packed ??= new PackedMessages(budget, this.#packer)).push(head, from, argument, bytes)
+    } else {
+      // As in `#put`, but without the cost of a call.
+      if (this.#length * STRIDE > this.#mask) this.#grow()
+      const slots = this.#slots
+      const at = (this.#first + this.#length++ * STRIDE) & this.#mask
+      slots[at] = head
+      slots[at + 1] = from
+      slots[at + 2] = argument
+      slots[at + 3] = bytes
+      budget.heap += bytes + SLOTS_HEAP_BYTES
+    }
     this.count++
-    if ((head & ASKED) !== 0) this.asks++
     this.bytes += bytes
+    if ((head & ASKED) !== 0) {
+      this.asks++
+      budget.heap += ASK_HEAP_BYTES
+    }
+    if (budget.heap > budget.high) budget.publish()
+  }
+  /** An actor's calls to itself have no size, so their queues are never packed. */
+  #isWorthPacking(head: number): boolean {
+    return this.bytes >= MIN_PACKED_BYTES && (head & TIMED) === 0
   }
 
   /** Moves the oldest message into `into`. The mailbox must not be empty. */
   take(into: TakenMessage): void {
     const slots = this.#slots
     const at = this.#first
+    const budget = this.#budget
+    const bytes = slots[at + 3] as number
     into.head = slots[at] as number
-    if ((into.head & ASKED) !== 0) this.asks--
     into.from = slots[at + 1] as From
     into.argument = slots[at + 2]
-    this.bytes -= slots[at + 3] as number
     slots[at + 1] = undefined
     slots[at + 2] = undefined
-    if (--this.count === 0) this.#startOver()
+    this.count--
+    this.bytes -= bytes
+    budget.heap -= bytes + SLOTS_HEAP_BYTES
+    if ((into.head & ASKED) !== 0) {
+      this.asks--
+      budget.heap -= ASK_HEAP_BYTES
+    }
+    if (--this.#length === 0) this.#startOver()
     else this.#first = (at + STRIDE) & this.#mask
+    if (budget.heap < budget.low) budget.publish()
+  }
+
+  /** Moves the oldest packed message to the end of the ring. Its arguments stay encoded until its turn. */
+  #unpack(): void {
+    const message = this.#packed!.shift()
+    if (this.#packed!.count === 0) this.#packed = undefined
+    if (this.#length * STRIDE > this.#mask) this.#grow()
+    this.#put((this.#first + this.#length * STRIDE) & this.#mask, message, message.bytes)
+  }
+  #put(at: number, { head, from, argument }: TakenMessage, bytes: number): void {
+    const slots = this.#slots
+    slots[at] = head
+    slots[at + 1] = from
+    slots[at + 2] = argument
+    slots[at + 3] = bytes
+    this.#length++
+    this.#budget.addHeap(bytes + SLOTS_HEAP_BYTES)
   }
 
   /** With tracing: the trace of the message that was taken last. */
@@ -81,17 +144,15 @@ export class Mailbox {
     return undefined
   }
   /** Puts a taken message back, ahead of all others. */
-  unshift({ head, from, argument }: TakenMessage, bytes: number, _trace: unknown): void {
-    if (this.count * STRIDE > this.#mask) this.#grow()
-    const slots = this.#slots
-    const at = (this.#first = (this.#first - STRIDE) & this.#mask)
-    slots[at] = head
-    slots[at + 1] = from
-    slots[at + 2] = argument
-    slots[at + 3] = bytes
+  unshift(message: TakenMessage, bytes: number, _trace: unknown): void {
+    if (this.#length * STRIDE > this.#mask) this.#grow()
+    this.#first = (this.#first - STRIDE) & this.#mask
+    this.#put(this.#first, message, bytes)
     this.count++
-    if ((head & ASKED) !== 0) this.asks++
     this.bytes += bytes
+    if ((message.head & ASKED) === 0) return
+    this.asks++
+    this.#budget.addHeap(ASK_HEAP_BYTES)
   }
 
   /** Returns the head (method number and flags) of the oldest message. The mailbox must not be empty. */
@@ -104,26 +165,31 @@ export class Mailbox {
   }
   /** Returns the argument of the message at `index`, where 0 is the oldest. */
   argumentAt(index: number): unknown {
+    while (this.#length <= index) this.#unpack()
     return this.#slots[((this.#first + index * STRIDE) & this.#mask) + 2]
   }
   /** Replaces the head and the argument of a message, as when it has been decoded ahead of its turn. */
   replaceAt(index: number, head: number, argument: unknown): void {
+    while (this.#length <= index) this.#unpack()
     const at = (this.#first + index * STRIDE) & this.#mask
     this.#slots[at] = head
     this.#slots[at + 2] = argument
   }
   /** Yields the heads of all queued messages, the oldest first. */
   *heads(): Iterable<number> {
-    for (let index = 0; index < this.count; index++)
+    for (let index = 0; index < this.#length; index++)
       yield this.#slots[(this.#first + index * STRIDE) & this.#mask] as number
+    for (const { head } of this.#packed ?? []) yield head
   }
 
   /** True if `test` holds for any queued message. `index` is the message's position, and 0 is the oldest. */
   some(test: (argument: unknown, from: From, index: number) => boolean): boolean {
-    for (let index = 0; index < this.count; index++) {
+    let index = 0
+    for (; index < this.#length; index++) {
       const at = (this.#first + index * STRIDE) & this.#mask
       if (test(this.#slots[at + 2], this.#slots[at + 1] as From, index)) return true
     }
+    for (const { argument, from } of this.#packed ?? []) if (test(argument, from, index++)) return true
     return false
   }
 
@@ -135,10 +201,12 @@ export class Mailbox {
   /** An empty ring starts over, so that short bursts stay in the same cache lines of a large pooled mailbox. */
   #startOver(): void {
     this.#first = 0
-    if (this.#mask <= MAX_KEPT_SLOTS) return
-    released = new WeakRef(this.#slots)
-    this.#slots = new Array<unknown>(MIN_SLOTS).fill(undefined)
-    this.#mask = MIN_SLOTS - 1
+    if (this.#mask > MAX_KEPT_SLOTS) {
+      released = new WeakRef(this.#slots)
+      this.#slots = new Array<unknown>(MIN_SLOTS).fill(undefined)
+      this.#mask = MIN_SLOTS - 1
+    }
+    if (this.#packed !== undefined) this.#unpack()
   }
 
   #grow(): void {

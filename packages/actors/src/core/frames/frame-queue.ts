@@ -1,0 +1,69 @@
+// A FIFO queue of frames that a move holds back. The oldest are objects of their own, and any further ones are packed.
+//
+// Invariant: `front` is empty only if the whole queue is.
+import type { MessageBudget } from '../message-budget.ts'
+import { PackedQueue, type PackedRecord } from '../packed-queue.ts'
+import { SHARES } from '../platform.ts'
+import { bodyAt } from './body.ts'
+import { type HeldFrame, wordsOf } from './frame.ts'
+
+const MAX_FRONT_FRAMES = 256
+/** What a frame takes of the heap as an object of its own. */
+const FRAME_HEAP_BYTES = 200
+
+export class FrameQueue {
+  readonly front: HeldFrame[]
+  /** The total length of the frames. */
+  bytes = 0
+  readonly #budget: MessageBudget | undefined
+  #rest: PackedQueue<HeldFrame> | undefined = undefined
+
+  /** With a budget, the queue must be emptied before it is dropped. */
+  constructor(budget?: MessageBudget, front: HeldFrame[] = []) {
+    this.#budget = budget
+    this.front = front
+  }
+
+  get count(): number {
+    return this.front.length + (this.#rest?.count ?? 0)
+  }
+  push(frame: HeldFrame): void {
+    this.bytes += frame.length
+    if (this.front.length < MAX_FRONT_FRAMES) return this.#pushFront(frame)
+    this.#rest ??= new PackedQueue(this.#budget)
+    // Only the frame's own object keeps the `shared` buffers alive that it refers to.
+    if (frame[bodyAt(wordsOf(frame)).body] === SHARES) this.#rest.push(undefined, frame)
+    else this.#rest.push({ bytes: frame, start: 0, end: frame.length }, undefined)
+  }
+  #pushFront(frame: HeldFrame): void {
+    this.front.push(frame)
+    this.#budget?.addHeap(FRAME_HEAP_BYTES)
+    this.#budget?.addPacked(frame.length)
+  }
+
+  /** Removes and returns the oldest frames, but no more than `front` has. */
+  take(count: number): HeldFrame[] {
+    const frames = this.front.splice(0, count)
+    const length = frames.reduce((sum, frame) => sum + frame.length, 0)
+    this.bytes -= length
+    this.#budget?.addHeap(-FRAME_HEAP_BYTES * frames.length)
+    this.#budget?.addPacked(-length)
+    while (this.#rest?.count && this.front.length < MAX_FRONT_FRAMES) this.#pushFront(frameOf(this.#rest.shift()))
+    return frames
+  }
+  /** Removes and yields the oldest `count` frames, or else all, including those that are added meanwhile. */
+  *drain(count = Infinity): Generator<HeldFrame> {
+    while (count > 0 && this.front.length > 0) {
+      const frames = this.take(count)
+      count -= frames.length
+      yield* frames
+    }
+  }
+  *values(): Generator<HeldFrame> {
+    yield* this.front
+    for (const record of this.#rest ?? []) yield frameOf(record)
+  }
+}
+
+const frameOf = ({ bytes, start, end, object }: PackedRecord<HeldFrame>): HeldFrame =>
+  object ?? bytes.subarray(start, end)

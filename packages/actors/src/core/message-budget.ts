@@ -1,0 +1,138 @@
+// Counts the memory of all messages that wait in a process: in mailboxes, and on their way to one. Each thread has an
+// instance, and publishes its sums in shared memory. core/messaging/backpressure.ts refuses senders by them.
+//
+// Invariants:
+// - A thread writes only its own sums, so those of a thread that has ended can be struck off whole.
+// - A published sum lags by less than one step, so a message costs no atomic operation.
+// - The budget only counts. No queue drops a message because of it.
+
+/** From this share of the budget on, actors with a backlog get no further messages. The rest is kept for all others. */
+export const TIGHT_SHARE = 0.8
+/** Messages that cannot be packed may take this share of a thread's heap. That counts as the whole budget. */
+const HEAP_SHARE = 1 / 4
+/** Messages are packed once they take this many bytes of a thread's heap, or this share of it or of the budget. */
+const MAX_UNPACKED = { bytes: 64 * 2 ** 20, share: 1 / 16 }
+const MAX_STEP = { bytes: 256 * 1024, share: 1 / 512 }
+
+const KIB = 1024
+const PER_MILLE = 1000
+const THREAD_IDS = 4096
+const MARKS = 4096
+/** In place of a thread's KiB: the thread has ended, and may publish nothing more. */
+const ENDED = -1
+
+// The shared words. A mark holds 1 + the id of the thread that has set it.
+export const IS_TIGHT = 0
+const THREAD_COUNT = 1
+const LIMIT_KIB = 2
+const THREADS_AT = 3
+const [USED_KIB, HEAP_PER_MILLE, MARK_COUNT, THREAD_WORDS] = [0, 1, 2, 3]
+const MARKS_AT = THREADS_AT + THREAD_IDS * THREAD_WORDS
+
+/** What identifies an actor on all threads of a process. */
+interface ActorKey {
+  readonly home: number
+  readonly birth: number
+  readonly serial: number
+}
+
+export class MessageBudget {
+  /** A sender reads `words[IS_TIGHT]`, and looks further only if that is set. */
+  readonly words: Int32Array
+  /** This thread's bytes on the heap. Whoever takes them above `high` or below `low` must call `publish`. */
+  heap = 0
+  high = 0
+  low = 0
+  /** Mailboxes pack their backlogs while `heap` is above this. */
+  packsAbove = Infinity
+  readonly #thread: number
+  #packed = 0
+  #publishedPacked = 0
+  #publishedKib = 0
+  #heapLimit = Infinity
+  #step = MAX_STEP.bytes
+
+  constructor(memory: SharedArrayBuffer = MessageBudget.createMemory(), thread = 0) {
+    this.words = new Int32Array(memory)
+    this.#thread = thread
+  }
+  static createMemory(): SharedArrayBuffer {
+    return new SharedArrayBuffer(4 * (MARKS_AT + MARKS))
+  }
+
+  /** Sets the budget of the process, and the size of this thread's heap. */
+  open(bytes: number, heapBytes = Infinity): void {
+    Atomics.store(this.words, LIMIT_KIB, Math.min(Math.ceil(bytes / KIB), 2 ** 31 - 1))
+    this.#heapLimit = HEAP_SHARE * heapBytes
+    this.#step = Math.min(MAX_STEP.bytes, MAX_STEP.share * bytes)
+    this.packsAbove = Math.min(MAX_UNPACKED.bytes, MAX_UNPACKED.share * Math.min(bytes, heapBytes))
+  }
+
+  addHeap(bytes: number): void {
+    this.heap += bytes
+    if (this.heap > this.high || this.heap < this.low) this.publish()
+  }
+  addPacked(bytes: number): void {
+    this.#packed += bytes
+    if (Math.abs(this.#packed - this.#publishedPacked) > this.#step) this.publish()
+  }
+  publish(): void {
+    const { words, heap } = this
+    this.high = heap + this.#step
+    this.low = heap - this.#step
+    this.#publishedPacked = this.#packed
+    const at = THREADS_AT + this.#thread * THREAD_WORDS
+    const kib = Math.floor((heap + this.#packed) / KIB)
+    if (Atomics.compareExchange(words, at + USED_KIB, this.#publishedKib, kib) === ENDED) return
+    this.#publishedKib = kib
+    Atomics.store(words, at + HEAP_PER_MILLE, (PER_MILLE * heap) / this.#heapLimit)
+    for (let seen = 0; seen <= this.#thread;)
+      seen = Atomics.compareExchange(words, THREAD_COUNT, seen, this.#thread + 1)
+    this.measure()
+  }
+  /** Gives back all that a thread of this process has held, which has ended or is lost. */
+  release(thread: number): void {
+    Atomics.store(this.words, THREADS_AT + thread * THREAD_WORDS + USED_KIB, ENDED)
+    this.measure()
+  }
+
+  /** Returns the used share of the budget. It also corrects IS_TIGHT, which threads may write in any order. */
+  measure(): number {
+    const { words } = this
+    let kib = 0
+    let heap = 0
+    for (let thread = Atomics.load(words, THREAD_COUNT) - 1; thread >= 0; thread--) {
+      const at = THREADS_AT + thread * THREAD_WORDS
+      const used = Atomics.load(words, at + USED_KIB)
+      if (used === ENDED) continue
+      kib += used
+      heap = Math.max(heap, Atomics.load(words, at + HEAP_PER_MILLE))
+    }
+    const share = Math.max(kib / (words[LIMIT_KIB]! || Infinity), heap / PER_MILLE)
+    const isTight = share >= TIGHT_SHARE ? 1 : 0
+    if (words[IS_TIGHT] !== isTight) Atomics.store(words, IS_TIGHT, isTight)
+    return share
+  }
+
+  /** Shows all threads that an actor of this one has a backlog, or no longer has. Actors may share a mark. */
+  mark(actor: ActorKey, hasBacklog: boolean): void {
+    if (hasBacklog) Atomics.store(this.words, markAt(actor), this.#thread + 1)
+    else Atomics.compareExchange(this.words, markAt(actor), this.#thread + 1, 0)
+  }
+  publishMarkCount(count: number): void {
+    Atomics.store(this.words, THREADS_AT + this.#thread * THREAD_WORDS + MARK_COUNT, count)
+  }
+  isMarked(actor: ActorKey): boolean {
+    const thread = Atomics.load(this.words, markAt(actor)) - 1
+    return thread >= 0 && Atomics.load(this.words, THREADS_AT + thread * THREAD_WORDS + USED_KIB) !== ENDED
+  }
+  /** True if other nodes must keep their messages for a thread of this process. They cannot see the marks. */
+  isClosedTo(thread: number): boolean {
+    if (this.words[IS_TIGHT] === 0) return false
+    const share = this.measure()
+    const hasMarks = Atomics.load(this.words, THREADS_AT + thread * THREAD_WORDS + MARK_COUNT) > 0
+    return share >= (hasMarks ? TIGHT_SHARE : 1)
+  }
+}
+
+const markAt = ({ home, birth, serial }: ActorKey): number => MARKS_AT + ((serial + home * 1_021 + birth * 613) % MARKS)

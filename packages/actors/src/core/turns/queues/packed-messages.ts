@@ -1,0 +1,120 @@
+// The end of a long mailbox, whose arguments are encoded as for another thread.
+//
+// Invariant: of class instances, only refs are encoded. To encode any other, such as a channel's end, would run a user's
+// codec again, or count as handing it to another thread. Such a message keeps its argument on the heap.
+import { Address } from '../../actors/address.ts'
+import type { From } from '../../actors/ask.ts'
+import { KeyedRefs } from '../../actors/keyed-ref.ts'
+import { ActorRef } from '../../actors/ref.ts'
+import { free, MIN_FREED_BYTES, release } from '../../buffers.ts'
+import { Parcel } from '../../frames/frame.ts'
+import { MANY_ARGUMENTS, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../../frames/message.ts'
+import type { MessageBudget } from '../../message-budget.ts'
+import { PackedQueue, type PackedRecord } from '../../packed-queue.ts'
+import { type Borrowed, type FrameCodec, type Packed, SHARES } from '../../platform.ts'
+import { objectsIn } from '../../values/objects-in.ts'
+import { serializerKey } from '../../values/sendable.ts'
+
+/** The platform of the thread, whose codec exists only once the thread has started. */
+export interface ArgumentPacker {
+  readonly codec: Pick<FrameCodec, 'borrow' | 'borrowShort' | 'writeFlat' | 'readFlat'>
+}
+
+const MAX_PACKED_BYTES = 2 ** 28
+const HAS_ARGUMENTS = ONE_ARGUMENT | MANY_ARGUMENTS
+
+/** Where this thread writes a flat record, which is the fastest encoding, and the commonest argument. */
+const flat: Packed = { bytes: new Uint8Array(64 * 1024), start: 0, end: 0 }
+
+class Message {
+  readonly head: number
+  readonly from: From
+  readonly argument: unknown
+  readonly bytes: number
+  constructor(head: number, from: From, argument: unknown, bytes: number) {
+    this.head = head
+    this.from = from
+    this.argument = argument
+    this.bytes = bytes
+  }
+}
+
+export class PackedMessages {
+  /**
+   * A record's object is the message's sender, or the whole message if it is not packed. Its tag is the head, which
+   * lacks PARCEL if the argument is a flat record.
+   */
+  readonly #queue: PackedQueue<From | Message>
+  readonly #budget: MessageBudget
+  readonly #packer: ArgumentPacker
+
+  constructor(budget: MessageBudget, packer: ArgumentPacker) {
+    this.#queue = new PackedQueue(budget)
+    this.#budget = budget
+    this.#packer = packer
+  }
+
+  get count(): number {
+    return this.#queue.count
+  }
+  push(head: number, from: From, argument: unknown, bytes: number): void {
+    const queue = this.#queue
+    const { lastObject } = queue
+    // Each frame brings an address of its own for the same sender.
+    if (from instanceof Address && lastObject instanceof Address && from.equals(lastObject)) from = lastObject
+    if ((head & HAS_ARGUMENTS) === 0) return queue.push(undefined, from, head, bytes)
+    if ((head & (ONE_ARGUMENT | PARCEL | TIMED)) === ONE_ARGUMENT && isPlainObject(argument)) {
+      flat.end = this.#packer.codec.writeFlat(argument, flat.bytes, 0)
+      if (flat.end >= 0) return queue.push(flat, from, head | UNBOUND, bytes)
+    }
+    const body = bytes < MAX_PACKED_BYTES ? this.#encode(head, argument) : undefined
+    // Only the argument itself keeps `shared` bytes alive.
+    if (body === undefined || body.bytes[body.start] === SHARES) {
+      this.#budget.addHeap(bytes)
+      return queue.push(undefined, new Message(head, from, argument, bytes))
+    }
+    queue.push(body, from, (head | PARCEL) & ~UNBOUND, bytes)
+    if (body instanceof Parcel && body.ownsBytes) free(body.bytes)
+    else if (body !== argument && body.end - body.start >= MIN_FREED_BYTES) release(body.bytes)
+  }
+  #encode(head: number, argument: unknown): Borrowed | undefined {
+    if ((head & PARCEL) !== 0) return argument as Parcel
+    if ((head & TIMED) !== 0) return undefined
+    const { codec } = this.#packer
+    try {
+      const short = (head & MANY_ARGUMENTS) === 0 ? undefined : codec.borrowShort?.(argument as unknown[])
+      if (short !== undefined) return short
+      return (head & UNBOUND) === 0 && hasInstances(argument) ? undefined : codec.borrow(argument, true)
+    } catch {
+      return undefined // The message has been accepted, so it stays as it is.
+    }
+  }
+
+  /** Takes the oldest message. There must be one. */
+  shift(): Message {
+    const record = this.#queue.shift()
+    if (record.object instanceof Message) this.#budget.addHeap(-record.object.bytes)
+    return this.#messageOf(record)
+  }
+  *[Symbol.iterator](): Generator<Message> {
+    for (const record of this.#queue) yield this.#messageOf(record)
+  }
+  #messageOf({ tag: head, size, object, bytes, start, end }: PackedRecord<From | Message>): Message {
+    if (object instanceof Message) return object
+    if ((head & PARCEL) !== 0) return new Message(head, object, new Parcel(bytes, start, end), size)
+    return new Message(head, object, end === start ? undefined : this.#packer.codec.readFlat(bytes, start), size)
+  }
+}
+
+const isPlainObject = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+
+/** True if a value holds an instance of a class other than a ref. An error may hold one in its `cause`. */
+function hasInstances(value: unknown): boolean {
+  if (typeof value !== 'object') return false
+  for (const object of objectsIn(value)) {
+    if (object === null || object instanceof ActorRef || object instanceof KeyedRefs) continue
+    if (serializerKey in (object as object) || object instanceof Error) return true
+  }
+  return false
+}

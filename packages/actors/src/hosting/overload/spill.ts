@@ -1,0 +1,109 @@
+// The messages of a router that find no room to be parked (key-gate.ts). They wait in a mailbox of their own, which is
+// packed and counts towards the budget of the process, while the router goes on with the messages of other keys.
+//
+// Invariant: the messages of one key keep their order. All that follow a spilled one are spilled, too, and messages return
+// to the front of the router's queues only when no older ones are there.
+import type { From } from '../../core/actors/ask.ts'
+import type { Parcel } from '../../core/frames/frame.ts'
+import { ASKED, PARCEL } from '../../core/frames/message.ts'
+import { slotOf } from '../../core/groups/key-slot.ts'
+import { PackedQueue } from '../../core/packed-queue.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import type { Mailbox, TakenMessage } from '../../core/turns/queues/mailbox.ts'
+
+/** Keys are counted by their hash, as a set of them would fill the heap. A key may thus wait for another one. */
+const KEY_SLOTS = 16_384
+
+type SizedMessage = TakenMessage & { readonly bytes: number }
+
+export class Spill {
+  readonly messages: Mailbox
+  readonly #cell: Cell
+  readonly #queueFor: (head: number) => Mailbox
+  readonly #counts = new Uint32Array(KEY_SLOTS)
+  /** For each message, the slot of its key. */
+  readonly #slots: PackedQueue<never>
+  /** The messages that are older than the spilled ones, and have returned to the router. */
+  readonly #returned = new WeakSet<object>()
+
+  /** `queueFor` returns the router's queue for a message. */
+  constructor(cell: Cell, queueFor: (head: number) => Mailbox) {
+    this.#cell = cell
+    this.#queueFor = queueFor
+    this.messages = cell.core.newMailbox()
+    this.#slots = new PackedQueue(cell.core.platform.budget)
+  }
+
+  /** True if a message for this key would overtake a spilled one. */
+  precedes(key: string, message: TakenMessage): boolean {
+    return this.#counts[slotOf(key, KEY_SLOTS)]! > 0 && !this.hasReturned(message)
+  }
+  hasReturned(message: TakenMessage): boolean {
+    return this.#returned.has(identityOf(message))
+  }
+  noteReturn(message: TakenMessage): void {
+    this.#returned.add(identityOf(message))
+  }
+  add(key: string, { head, from, argument, bytes }: SizedMessage): void {
+    const slot = slotOf(key, KEY_SLOTS)
+    this.#counts[slot]!++
+    this.#slots.push(undefined, undefined, slot)
+    this.messages.push(head & ~PARCEL, from, argument, bytes)
+  }
+
+  /** Returns up to `max` of the oldest messages to the router, unless it has yet to take older ones. */
+  returnSome(max: number): void {
+    if (this.#queues.some(queue => this.#beginsWithReturned(queue))) return
+    const batch = Array.from({ length: Math.min(max, this.messages.count) }, () => this.#decoded(this.#shift()))
+    for (const message of batch) this.noteReturn(message)
+    this.#unshift(batch)
+  }
+  /** Returns all messages to the router. They pass through the ends of its queues, where they stay packed. */
+  returnAll(): void {
+    const older: SizedMessage[] = []
+    for (const queue of this.#queues) while (this.#beginsWithReturned(queue)) older.push(takeFrom(queue))
+    const newer = this.#queues.map(queue => ({ queue, count: queue.count }))
+    while (this.messages.count > 0) {
+      const message = this.#shift()
+      pushTo(this.#queueFor(message.head), message)
+    }
+    for (const { queue, count } of newer) for (let left = count; left > 0; left--) pushTo(queue, takeFrom(queue))
+    this.#unshift(older)
+  }
+
+  get #queues(): Mailbox[] {
+    return [this.#cell.mailbox, this.#cell.extra!.interleavedQueue].filter(queue => queue !== undefined)
+  }
+  #beginsWithReturned(queue: Mailbox): boolean {
+    if (queue.count === 0) return false
+    return this.hasReturned({ head: queue.peek(), from: queue.peekFrom(), argument: queue.argumentAt(0) })
+  }
+  #shift(): SizedMessage {
+    this.#counts[this.#slots.shift().tag]!--
+    return takeFrom(this.messages)
+  }
+  #unshift(messages: readonly SizedMessage[]): void {
+    for (const message of messages.toReversed()) this.#queueFor(message.head).unshift(message, message.bytes, undefined)
+  }
+  /** A tell is recognized by its arguments, so they must be the same objects in its turn. They were decoded once before. */
+  #decoded(message: SizedMessage): SizedMessage {
+    if ((message.head & PARCEL) === 0) return message
+    const { bytes, start, end } = message.argument as Parcel
+    const argument = this.#cell.core.platform.codec.decode(bytes, start, end, this.#cell)
+    return { ...message, head: message.head & ~PARCEL, argument }
+  }
+}
+
+/** A routed tell has a list of arguments, as the key is one of them. */
+const identityOf = ({ head, from, argument }: TakenMessage): object =>
+  ((head & ASKED) === 0 ? argument : from) as object
+
+function takeFrom(queue: Mailbox): SizedMessage {
+  const message = { head: 0, from: undefined as From, argument: undefined, bytes: queue.bytes }
+  queue.take(message)
+  message.bytes -= queue.bytes
+  return message
+}
+function pushTo(queue: Mailbox, { head, from, argument, bytes }: SizedMessage): void {
+  queue.push(head, from, argument, bytes)
+}
