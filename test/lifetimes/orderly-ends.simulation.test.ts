@@ -1,5 +1,16 @@
 // A close, a leave, a signal and a stop handle the messages that were sent before them, wherever those wait.
-import { after, behavior, type Context, CloseIncomplete, node, pool, type Ref, select, thread } from '@troupe/actors'
+import {
+  after,
+  behavior,
+  type Context,
+  CloseIncomplete,
+  goroutine,
+  node,
+  pool,
+  type Ref,
+  select,
+  thread,
+} from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
@@ -18,6 +29,11 @@ function warningsOf(sim: Simulation): string[] {
   sim.on('log', ({ text }) => texts.push(text))
   return texts
 }
+
+export const job = goroutine(import.meta, 'job', async (ctx, n: number) => {
+  await select({ late: after(100) }, { signal: ctx.signal })
+  done.push(n)
+})
 
 interface Peer {
   tell: { bounce(back: Peer, left: number): void }
@@ -38,6 +54,7 @@ export const worker = behavior(import.meta, {
       done.push(n)
       ctx.stop()
     },
+    queue: (ctx, n: number): void => void ctx.go(job(n), { localName: 'job', kind: 'job', queue: true }),
     piped: (_ctx, n: number): void => void done.push(n),
   },
 })
@@ -96,6 +113,10 @@ const RECEIVERS: Record<string, (sim: Simulation) => Promise<Send>> = {
   'the members of a pool': async sim => sendTo(await sim.spawn(pool(worker, { size: 2 }))),
   'sleeping keys': async sim => keysOf(await sim.spawn(sharded(worker))),
   'sleeping persistent keys': async sim => keysOf(await sim.spawn(sharded(persistent(worker)))),
+  'a queue of jobs': async sim => {
+    const ref = await sim.spawn(worker)
+    return n => ref.tell.queue(n)
+  },
   'a replicated actor': async sim => sendTo(await sim.spawn(replicated(tally, { replicas: 1, durable: false }))),
 }
 const ENDS: Record<string, (sim: Simulation) => Promise<unknown>> = {

@@ -34,7 +34,7 @@ export const converter = behavior(import.meta, {
       throw new Error(decision)
     },
     overrun: (_ctx, _key: string) => never(),
-    quit: (ctx, _key: string) => ctx.stop(),
+    quit: (ctx, _key: string): Promise<void> => ctx.self.stop({ drain: false }),
   },
 })
 export const saved = behavior(import.meta, {

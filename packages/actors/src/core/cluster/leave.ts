@@ -147,12 +147,11 @@ export async function leaveNode(
   const drained = drainNode(core, ending, order)
   // On the last node no service can follow its actor, so none should take further jobs while the drain waits for steps.
   const settled = core.nodes.hosting.some(({ state }) => state === 'up') ? drained : Promise.resolve()
-  const jobsEnded = settled.then(() => new Close(core, ending).finishJobs(order.cutAt))
-  // Actors move with their mailboxes, so this is for those that have stayed.
-  const handled = Promise.all([drained, awaitMessagesInTransit(core, ending)]).then(() =>
-    new Close(core, ending).finishMessages(Promise.all([stepsEnded, jobsEnded])),
+  // Actors move with their mailboxes, so the messages are those of the actors that stay.
+  const workEnded = Promise.all([settled, awaitMessagesInTransit(core, ending)]).then(() =>
+    new Close(core, ending).finishWork(Promise.all([drained, stepsEnded]), order.cutAt),
   )
-  const [first] = await Promise.all([drained, stepsEnded, jobsEnded, handled])
+  const [first] = await Promise.all([drained, stepsEnded, workEnded])
   const { copiesMs } = stageTimes({ at: until, isFirm: true }, core.platform.now())
   const keepDisk = finishCopies && !ending.isOvertaken() ? await finishCopies(copiesMs) : undefined
   await new Close(core, ending).finishShields() // they may call keys, which cannot start from the last drain on

@@ -167,6 +167,13 @@ export class GoroutineSupervisor {
     return this.#queues.size > 0
   }
 
+  /** The starts that wait for their turn, and that `started` would not make again. */
+  get queuedJobs(): SupervisedEntry[] {
+    const isQueued = ({ key, name, data, isHeld, isOfStartedHook }: SupervisedEntry): boolean =>
+      key !== name && data.run === undefined && !isHeld && !isOfStartedHook
+    return [...this.#queues.values()].flatMap(queue => [...queue].filter(isQueued))
+  }
+
   // ── requests ────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Starts the work of this name unless it is under way. `code` is missing if the call comes from another thread. */
@@ -192,7 +199,7 @@ export class GoroutineSupervisor {
     entry.code = code
     entry.listAsSender()
     // A job that queues itself again would keep a shutdown waiting until its deadline.
-    entry.isHeld = this.#core.closeStages.endsJobs && entry !== this.#firstOf(entry.name)
+    entry.isHeld = this.#core.closeStages.ends(spec[4]) && entry !== this.#firstOf(entry.name)
     cell.extra!.touch()
     void this.#start(entry)
     return entry
@@ -239,8 +246,8 @@ export class GoroutineSupervisor {
         void this.#core.calls.awaitRunEnd(run, 'adopt').then(end => this.onRunEnded(key, run.id, end))
     }
   }
-  hold(): void {
-    for (const entry of this.entries.values()) entry.isHeld = true
+  hold(kind?: GoroutineKind): void {
+    for (const entry of this.entries.values()) entry.isHeld ||= kind === undefined || kind === entry.data.spec?.[4]
   }
   recall(isAwaited: boolean): boolean {
     let hasMore = false
@@ -360,7 +367,7 @@ export class GoroutineSupervisor {
     const { address } = data.run!
     const end = typeof answer === 'string' || data.isRunObsolete ? undefined : answer
     const mayGoOn = !data.isStopped && (!core.phase.isStopping || isDeparted(cell))
-    entry.isHeld ||= core.closeStages.endsJobs
+    entry.isHeld ||= core.closeStages.ends(entry.kind)
     data.run = undefined
     data.isRunObsolete = false
     if (end === undefined) return mayGoOn ? this.#startNext(entry.name) : this.#settle(entry)
@@ -406,6 +413,7 @@ export class GoroutineSupervisor {
     // A run that is about to be stopped must not take this for the end of its input.
     if (!isDeparted(this.#cell)) void Promise.resolve(data.mailbox!).then(closeMailbox)
     this.#cell.extra!.touch()
+    this.#cell.extra!.owed?.onChange()
     this.#settled.add(key)
     for (const oldest of this.#settled) {
       if (this.#settled.size <= MAX_OUTCOMES || this.#core.platform.now() < this.#keepsOutcomesUntil) break

@@ -1,6 +1,6 @@
 // One thread's part in closing a system. close.ts, on the main thread, starts each stage.
 //
-// The stages are: messages, steps and jobs; shields; begin; stop and settle for each behavior with a `stopping` hook,
+// The stages are: services, messages and steps; jobs; shields; begin; stop and settle for each behavior with a `stopping` hook,
 // newest first; calls, and jobs again; cuts; finish; cut off; close resources.
 //
 // Invariants:
@@ -26,6 +26,7 @@ import { withTimeout } from '../timeout.ts'
 import { stopAll } from './shutdown.ts'
 import { childrenOf } from './started-goroutines.ts'
 import type { SupervisionThread } from './thread.ts'
+import { actionOf } from './work-rules.ts'
 
 /** After a shield has ended, its goroutine may open another to clean up. So the close checks at this interval. */
 const SHIELD_POLL_MS = 5
@@ -42,6 +43,8 @@ export type CloseRequest =
   | { readonly stage: 'dropped' }
   /** The thread starts no more steps of workflows, and replies once those under way have ended or were aborted. */
   | { readonly stage: 'steps'; readonly withinMs: number }
+  /** The thread asks its services to end, and replies at once. */
+  | { readonly stage: 'services' }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
   | { readonly stage: 'jobs'; readonly until: number; readonly movedUntil: number; readonly isLast: boolean }
   /** The thread replies when its recalled services have read what they were sent: with true, if it has any. */
@@ -97,8 +100,10 @@ export class CloseStages {
   /** The actors whose `stopping` hooks must not run, because the close ran out of time before they started. */
   readonly #skipped = new WeakSet<Cell>()
   #progress = 0
-  /** True from the stage `jobs` on: a supervised goroutine that ends is not followed by another. */
+  /** True from the stage `services` on. */
   endsJobs = false
+  /** True until the stage `jobs`, as the messages that wait may start jobs, or queue them. */
+  #sparesJobs = true
   hasCutWork = false
   readonly recalls: RecalledServices
   readonly dropped: DroppedMessages
@@ -156,6 +161,10 @@ export class CloseStages {
     const { isStopping, startsSteps } = this.#core.phase
     return isStopping || (!startsSteps && extra?.transactions?.steps !== undefined)
   }
+  /** True if a supervised goroutine of this kind should end, and is not followed by another. */
+  ends(kind: 'job' | 'service' | undefined): boolean {
+    return this.endsJobs && !(kind === 'job' && this.#sparesJobs)
+  }
   skipsHook(cell: Cell): boolean {
     return this.#skipped.has(cell)
   }
@@ -179,6 +188,8 @@ export class CloseStages {
         return this.#leftovers()
       case 'steps':
         return this.#finishSteps(request.withinMs)
+      case 'services':
+        return this.#endServices()
       case 'jobs':
         if (request.isLast) this.recalls.end()
         return this.#finishJobs(request.until, request.movedUntil)
@@ -223,13 +234,18 @@ export class CloseStages {
     cancel?.()
   }
 
+  #endServices(): void {
+    if (this.endsJobs) return
+    this.endsJobs = true
+    for (const { extra } of this.#core.directory) extra?.supervisor?.hold('service')
+    void this.recalls.begin()
+    for (const cell of this.#jobs) if (actionOf(cell, 'jobs') === 'ask to end') askGoroutineToEnd(cell, SYSTEM_ENDS)
+  }
   async #finishJobs(until: number, movedUntil: number): Promise<boolean> {
     const { directory, platform } = this.#core
-    if (!this.endsJobs) {
-      for (const { extra } of directory) extra?.supervisor?.hold()
-      void this.recalls.begin()
-    }
-    this.endsJobs = true
+    this.#endServices()
+    if (this.#sparesJobs) for (const { extra } of directory) extra?.supervisor?.hold('job')
+    this.#sparesJobs = false
     let hadJobs = false
     const isAwaited = ({ extra }: Cell): boolean => extra!.run!.successor === undefined || platform.now() < movedUntil
     const advance = (round: Round): boolean => {

@@ -75,13 +75,9 @@ export function checkCloseOptions(options: CloseOptions): void {
 export async function stopActors(core: SupervisionThread, ending: Ending): Promise<CloseIncomplete | undefined> {
   const close = new Close(core, ending)
   const hadHooks = close.hasHooks
-  // Services end meanwhile, so that a handler's send recalls them. Only then do they read their channels to the end.
-  const others = ending.finishesJobs
-    ? [new Close(core, ending).finishSteps(), new Close(core, ending).finishJobs()]
-    : []
+  const steps = ending.finishesJobs ? new Close(core, ending).finishSteps() : undefined
   // After a leave no actor has a message, and no frame passes any more.
-  if (!core.phase.isRetired) await close.finishMessages(Promise.all(others))
-  await Promise.all(others)
+  await Promise.all([steps, core.phase.isRetired || close.finishWork(steps)])
   if (!ending.finishesJobs && (hadHooks || close.hasHooks)) await close.finishSteps()
   await close.finishShields()
   if (hadHooks || close.hasHooks) await close.stopHooked()
@@ -152,18 +148,25 @@ export class Close {
   }
 
   /**
-   * Lets all actors handle the messages that wait or are in transit. After those and after `work`, which may send more,
-   * they handle what has been caused.
+   * Lets all actors handle the messages that wait or are in transit, and then lets their jobs end. After those and after
+   * `other`, which may send more, they handle what has been caused. `movedUntil` is for `finishJobs`.
    */
-  async finishMessages(work?: Promise<unknown>): Promise<void> {
+  async finishWork(other?: Promise<unknown>, movedUntil = Infinity): Promise<void> {
     if (this.#ending.messages !== 'handle') return
     const { platform } = this.#core
     const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
     const until = platform.now() + messagesMs
     const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
-    const [hasStalled] = await Promise.all([this.#handleEarlier({ isLate, blockedMs }), work])
+    // Services end first, so that a handler's send recalls them. Only then do they read their channels to the end.
+    if (this.#ending.finishesJobs)
+      for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
+    const hasStalled = await this.#handleEarlier({ isLate, blockedMs })
+    const jobsUntil = platform.now() + this.#times.jobsMs
+    await Promise.all([this.finishJobs(jobsUntil, movedUntil), other])
     const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)
-    if (!hasStalled) await this.#handleCaused({ isLate: () => platform.now() >= causedUntil, blockedMs })
+    const caused = { isLate: () => platform.now() >= causedUntil, blockedMs }
+    do if (!hasStalled) await this.#handleCaused(caused)
+    while ((await this.finishJobs(jobsUntil, movedUntil)) && !caused.isLate())
     const withinMs = Math.min(STALL_TIMEOUT_MS, until - platform.now())
     await this.#step({ stage: 'deliver', withinMs }, { isLate: () => platform.now() >= until, blockedMs })
     for (const thread of this.threads.filter(thread => this.#areSilent([thread], blockedMs)))
@@ -252,18 +255,19 @@ export class Close {
 
   /**
    * Lets supervised goroutines finish their jobs while all actors still serve. Those whose actors have moved were asked
-   * earlier, and have until `movedUntil`.
+   * earlier, and have until `movedUntil`. Resolves with true if there were any.
    */
-  async finishJobs(movedUntil = Infinity, isLast = false): Promise<void> {
+  async finishJobs(until: number, movedUntil = Infinity, isLast = false): Promise<boolean> {
     const { platform } = this.#core
-    const { jobsMs, lastJobsMs, silenceMs } = this.#times
-    const until = platform.now() + (isLast ? Math.max(jobsMs, lastJobsMs) : jobsMs)
+    const { silenceMs } = this.#times
     const givesUp: GivesUp = (_, waiting) => platform.now() > until || this.#areSilent(waiting, silenceMs)
+    let rounds = 0
     // A job may start another on a thread that has answered already.
-    for (let hadJobs = this.#ending.finishesJobs; hadJobs && platform.now() < until;) {
+    for (let hadJobs = this.#ending.finishesJobs; hadJobs && platform.now() < until; rounds += Number(hadJobs)) {
       const answers = await this.#ask<boolean>(this.threads, { stage: 'jobs', until, movedUntil, isLast }, givesUp)
       hadJobs = [...answers.values()].includes(true)
     }
+    return rounds > 0
   }
   #areSilent(threads: readonly number[], ms: number): boolean {
     return threads.every(thread => this.#silentMs.get(thread)! > ms + PROGRESS_INTERVAL_MS)
@@ -293,7 +297,10 @@ export class Close {
   /** Lets the services that were recalled for steps, jobs and hooks finish that work, and notes what was cut. */
   async finishCalls(): Promise<void> {
     const { endsJobs, recalls } = this.#core.closeStages
-    if (recalls.isActive && (await this.#drainServices())) await this.finishJobs(Infinity, true)
+    if (recalls.isActive && (await this.#drainServices())) {
+      const { jobsMs, lastJobsMs } = this.#times
+      await this.finishJobs(this.#core.platform.now() + Math.max(jobsMs, lastJobsMs), Infinity, true)
+    }
     if (!endsJobs) return
     const answers = await this.#askAnswering<boolean>({ stage: 'cuts' })
     if ([...answers.values()].includes(true)) this.#ending.onWorkCut()

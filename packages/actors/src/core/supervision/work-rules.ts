@@ -3,6 +3,7 @@
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { WorkKind } from '../turns/work/under-way.ts'
+import { threadOf } from './thread.ts'
 
 /** A `service` is pinned to its node. So is a `pinned host`, which also holds the data of its `pinned key`s. */
 type Role = 'actor' | 'goroutine' | 'pinned host' | 'pinned key' | 'service' | 'proxy'
@@ -34,8 +35,10 @@ export function actionOf(cell: Cell, operation: Operation): Action {
   const action = ACTIONS[roleOf(cell)][operation]
   if (action !== 'ask to end') return action
   const { supervised, successor } = cell.extra!.run!
-  if (operation === 'jobs')
-    return supervised === undefined || cell.core.closeStages.recalls.isOnCall(cell) ? 'stay' : action
+  if (operation === 'jobs') {
+    const { closeStages } = threadOf(cell)
+    return supervised && closeStages.ends(supervised.kind) && !closeStages.recalls.isOnCall(cell) ? action : 'stay'
+  }
   if (successor === undefined || successor.thread === cell.core.platform.thread) return 'wait'
   return operation === 'upgrade' || successor.thread >= FIRST_REMOTE_THREAD ? action : 'wait'
 }

@@ -38,6 +38,7 @@ export function isBusy(cell: Cell): boolean {
     waitingIn(cell).some(count => count > 0) ||
     (cell.status !== 'waiting' && openTurns(cell).some(turn => !isOfTimer(turn))) ||
     heldBy(cell) > 0 ||
+    Boolean(cell.extra?.supervisor?.queuedJobs.length) ||
     cell.extra?.transactions?.isStored === false ||
     awaitsPipe(cell)
   return hasWork && hasUsersMessages(cell)
@@ -92,7 +93,7 @@ export class OwedMessages {
     return (cell.ensureExtra().owed ??= new OwedMessages(cell))
   }
 
-  /** Resolves when the messages that wait now are handled. A turn that is open already is not awaited. */
+  /** Resolves when the messages that wait now are handled, and then the queued jobs. An open turn is not awaited. */
   async handled(): Promise<void> {
     const cell = this.#cell
     this.#queued = waitingIn(cell)
@@ -102,6 +103,10 @@ export class OwedMessages {
     // A router may have taken the owed messages only to hold them.
     this.#held = this.#lastHeld = heldBy(cell)
     await this.#until(() => this.#countHeld() === 0)
+    for (const job of cell.extra!.supervisor?.queuedJobs ?? []) {
+      await this.#until(() => job.data.outcome !== undefined)
+      this.progress++
+    }
   }
   idle(): Promise<void> {
     return this.#until(() => !isBusy(this.#cell))
