@@ -1,53 +1,92 @@
-// A long poll whose reply races its caller's abort or deadline.
-import { behavior, type Channel, node } from '@troupe/actors'
+// Replies that race their caller's abort or deadline: those of a long poll, and those with a producer's receiver.
+import { behavior, type Channel, goroutine, node, type Place, type Sender, thread } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 
 const ROUNDS = 40
+let producers = 0
+const endless = goroutine(import.meta, 'lateReplies.endless', async (_ctx, out: Sender<number>) => {
+  producers++
+  await out.send(1).finally(() => producers--)
+})
 const inbox = behavior(import.meta, {
   name: 'lateReplies.inbox',
   state: (values: Channel<number>) => ({ values }),
   handlers: {
     async poll(ctx, workMs: number) {
       const { value } = await ctx.state.values.receive()
-      await pause(workMs)
+      if (workMs > 0) await pause(workMs)
       return value
+    },
+    async stream(ctx, workMs: number) {
+      const values = ctx.produce(endless)
+      await pause(workMs)
+      return { values }
     },
   },
   options: { poll: { cancellable: true } },
 })
 let pause: (ms: number) => Promise<unknown>
 
-describe.each(['a', 'b'])('with the handler on node %s', name => {
-  test.each(['abort', 'deadline'])('each value is returned, kept or reported in spite of the %s', how =>
+/** Sends one value in each round, ever closer to the moment at which the caller gives up, and counts their fates. */
+async function poll(on: Place, how: string, workMs: number): Promise<Record<'returned' | 'kept' | 'reported', number>> {
+  const counts = { returned: 0, kept: 0, reported: 0 }
+  await simulateNodes(
+    1,
+    async cluster => {
+      const sim = cluster.system('a')
+      pause = ms => sim.sleep(ms)
+      const values = sim.channel<number>({ capacity: 1 })
+      const ref = await sim.spawn(inbox, values, { on })
+      sim.on('deadLetter', ({ method, reason, count }) => {
+        if (method === 'poll' && reason === 'expired') counts.reported += count
+      })
+      for (let round = 0; round < ROUNDS; round++) {
+        const abort = new AbortController()
+        const polled = ref.with(how === 'abort' ? { signal: abort.signal } : { deadline: 100 }).ask.poll(workMs)
+        polled.then(
+          () => counts.returned++,
+          () => {},
+        )
+        void sim.sleep(100).then(() => abort.abort())
+        await sim.sleep(70 + round)
+        await values.send(round)
+        await sim.sleep(100 + workMs)
+        if (await values.receive({ deadline: 50 }).catch(() => {})) counts.kept++
+      }
+      await sim.sleep(2_000)
+    },
+    { nodes: 2, threads: 1 },
+  )
+  return counts
+}
+
+describe.for([thread(0), thread(1), node('b')])('with the handler on %j', on => {
+  test.for([
+    ['abort', 10],
+    ['deadline', 0],
+  ] as const)('the %s of a long poll loses no value', async ([how, workMs]) => {
+    const { returned, kept, reported } = await poll(on, how, workMs)
+    expect([returned + kept, reported]).toEqual([ROUNDS, 0])
+    expect([returned, kept]).not.toContain(0)
+  })
+  test('a handler that goes on for long after it has taken a value does not delay its caller, and is reported', async () => {
+    const { returned, kept, reported } = await poll(on, 'deadline', 200)
+    expect([returned, kept + reported]).toEqual([0, ROUNDS])
+    expect(reported).not.toBe(0)
+  })
+  test('a producer whose receiver is in a late reply is stopped', () =>
     simulateNodes(
       1,
       async cluster => {
         const sim = cluster.system('a')
-        pause = ms => cluster.system(name).sleep(ms)
-        const values = sim.channel<number>({ capacity: 1 })
-        const ref = await sim.spawn(inbox, values, { on: node(name) })
-        const counts = { returned: 0, kept: 0, reported: 0 }
-        sim.on('deadLetter', ({ method, reason, count }) => {
-          if (method === 'poll' && reason === 'expired') counts.reported += count
-        })
-        for (let round = 0; round < ROUNDS; round++) {
-          const abort = new AbortController()
-          const polled = ref.with(how === 'abort' ? { signal: abort.signal } : { deadline: 200 }).ask.poll(10)
-          polled.then(
-            () => counts.returned++,
-            () => {},
-          )
-          void sim.sleep(200).then(() => abort.abort())
-          await sim.sleep(100 + 4 * round)
-          await values.send(round)
-          await sim.sleep(400)
-          if (values.tryReceive() !== undefined) counts.kept++
-        }
-        expect(counts.returned + counts.kept + counts.reported).toBe(ROUNDS)
-        expect(Object.values(counts)).not.toContain(0)
+        pause = ms => sim.sleep(ms)
+        const ref = await sim.spawn(inbox, sim.channel<number>(), { on })
+        await expect(ref.with({ deadline: 100 }).ask.stream(200)).rejects.toThrow('no reply')
+        expect(producers).toBe(1)
+        await sim.sleep(500)
+        expect(producers).toBe(0)
       },
-      { nodes: 2, threads: 0 },
-    ),
-  )
+      { nodes: 2, threads: 1 },
+    ))
 })

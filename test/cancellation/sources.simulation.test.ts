@@ -87,3 +87,16 @@ test('a ticker whose channel drops values is stopped in its sleep', () =>
     await ref.move(node('a')).then(() => sim.sleep(500))
     expect([starts, reports]).toEqual([2, []])
   }))
+
+test('a leave cuts a service that ignores its signal between two jobs', () =>
+  staged(async (sim, cluster) => {
+    const jobs = sim.channel<number>({ capacity: JOBS.length })
+    for (const job of JOBS) await jobs.send(job)
+    const code = codeOf(async (ctx, from: Receiver<number>) => {
+      for await (const job of from) await ctx.sleep(4_000).then(() => note(job))
+    })
+    await sim.spawn(owner, [[code, { kind: 'service' }, jobs]], { on: node('b', 1) })
+    await cluster.leave('b', { deadline: 12_000 })
+    await sim.sleep(JOBS.length * 4_000)
+    expect([notes, reports]).toEqual([JOBS, [expect.stringContaining('was cut between two values')]])
+  }))

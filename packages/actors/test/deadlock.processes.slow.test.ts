@@ -22,6 +22,7 @@ describe.concurrent('goroutines that block each other', () => {
       'channel N holds 4 of 4 values; waiting: 1 sender, 0 receivers',
       `goroutine producer (${threads === 0 ? 'main' : 'thread 2'}) for room in channel N`,
       'goroutine waker (main) for a promise of its own',
+      'rejected with AskCycle',
     ])
   })
 

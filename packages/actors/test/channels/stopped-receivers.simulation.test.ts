@@ -157,6 +157,14 @@ describe('values that have left their home', () => {
       expect([jobs.tryReceive()?.value, jobs.tryReceive()]).toEqual([2, undefined])
     }))
 
+  test('come before the end, although the home learns of the stop only after the close', () =>
+    atHomes(async cores => {
+      const jobs = cores.channel<number>(0)
+      await stopReceivers(cores, jobs, [1])
+      jobs.close()
+      expect(await Array.fromAsync(jobs)).toEqual([1])
+    }))
+
   test('hold up the end for 250 ms if their thread is blocked, and then return with a warning', () =>
     onCores(async cores => {
       const logs: string[] = []

@@ -3,6 +3,7 @@
 // Invariants:
 // - An Ask settles once: by reply, failure, deadline, abort or the asker's end. Only `onLateReply` sees a later reply.
 //   That of a cancellable handler is also a dead letter, as its caller may assume that the call has had no effect.
+// - A reply that would take a channel's value with it wins over a deadline or a signal, if it has crossed the cancellation.
 // - An Ask has a number in the thread's table only while a frame or a deferred reply may refer to it.
 // - Numbers repeat only after 2^31 asks, because a deferred reply may keep its number indefinitely.
 // - A Chain lists the waiting turns, innermost first. An entry names actor and turn, so an ended turn makes no cycle.
@@ -10,7 +11,7 @@ import { inMessage } from './display-names.ts'
 import { Aborted, Expired, isLoss, type Ran, Refusal, type TroupeError } from '../errors.ts'
 import type { Address } from './address.ts'
 import { TimerNode } from '../timers.ts'
-import type { ActorThread } from './thread.ts'
+import type { ActorThread, Withdrawal } from './thread.ts'
 import { addKey } from './keys.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { mayGoUnhandled } from './harmless-rejections.ts'
@@ -79,6 +80,8 @@ class AskHooks {
   /** The ask's number while it listens for a reply that arrives after the deadline, abort or loss; otherwise -1. */
   lateNumber = -1
   reportsLateReply = false
+  /** While a cancellation is under way: the reply that has crossed it, if any. */
+  crossedReplies: unknown[] | undefined = undefined
   /** The threads that have had the ask for a cancellable handler (core/turns/cancellation/cancellations.ts). */
   followers = NO_THREADS
 }
@@ -191,7 +194,7 @@ export class Ask extends TimerNode implements Asker {
 
   /** Fails the ask with Aborted. `isNested`: its scope was cancelled, so its code may never await it. */
   abort(cause: unknown, isNested: boolean): void {
-    this.#giveUp(false, () => {
+    this.#giveUp(isNested ? 'scope' : 'signal', () => {
       const { target, method, ran } = this
       const why = isNested ? 'the code that asked was cancelled' : "the ask's signal was aborted"
       const error = new Aborted(`${inMessage(target.id, method)}: ${why}`, { actor: target.id, method, ran, cause })
@@ -256,7 +259,7 @@ export class Ask extends TimerNode implements Asker {
   }
 
   reply(value: unknown, from: Address): void {
-    if (this.settled) return this.#late(value)
+    if (this.settled && this.#hooks?.crossedReplies === undefined) return this.#late(value)
     const type = typeof value
     if ((type === 'object' && value !== null) || type === 'function' || type === 'symbol') {
       try {
@@ -271,7 +274,9 @@ export class Ask extends TimerNode implements Asker {
   }
 
   #late(value: unknown): void {
+    if (this.#hooks?.crossedReplies !== undefined) return void this.#hooks.crossedReplies.push(value)
     this.#answeredLate(undefined)
+    if (this.#hooks?.onLateReply === undefined) this.core.channels.discardReply(value)
     if (this.#lateNumber < 0) return
     if (this.#hooks!.reportsLateReply && value !== undefined) this.core.cancellations.reportLateReply(this)
     this.#hooks!.onLateReply?.(value)
@@ -303,7 +308,7 @@ export class Ask extends TimerNode implements Asker {
 
   fire(): void {
     const advice = this.deadlineAdvice()
-    this.#giveUp(true, () => this.core.failures.makeThrottled(() => this.#expiredError(advice)))
+    this.#giveUp('deadline', () => this.core.failures.makeThrottled(() => this.#expiredError(advice)))
   }
   #expiredError(advice: string): TroupeError {
     // A nested ask has no time at all if the outer one has expired.
@@ -337,25 +342,34 @@ export class Ask extends TimerNode implements Asker {
    * Fails the ask on its deadline or abort, and cancels a cancellable handler, whose thread then says whether it had
    * started. For such a handler, or if `onLateReply` is set, keeps listening for a reply that still arrives.
    */
-  #giveUp(isExpired: boolean, error: () => TroupeError): void {
+  #giveUp(by: 'deadline' | 'signal' | 'scope', error: () => TroupeError): void {
     if (this.settled) return
     const followers = this.#hooks?.followers ?? NO_THREADS
-    const wasQueued = this.core.cancellations.withdraw(this, followers, isExpired)
+    const wasQueued = this.core.cancellations.withdraw(this, followers, by === 'deadline')
     if (this.settled) return // A listener of the handler's signal has answered.
     if (wasQueued === true) this.ran = 'no'
     const isCancellable = followers.length > 0 || this.core.cancellations.isDeclared(this)
     if (isCancellable) (this.#hooks ??= new AskHooks()).reportsLateReply = true
     const listens = isCancellable || this.#hooks?.onLateReply !== undefined
     const number = listens && this.ran !== 'no' ? this.handle().number : -1
-    if (typeof wasQueued === 'boolean') this.fail(error())
+    if (typeof wasQueued !== 'object') this.fail(error())
     else {
       this.#close()
-      void wasQueued.then(isDropped => {
-        if (isDropped) this.ran = 'no'
-        this.#rejectWith(error())
-      })
+      if (by !== 'scope') (this.#hooks ??= new AskHooks()).crossedReplies = []
+      void wasQueued.then(withdrawal => this.#onWithdrawn(withdrawal, error))
     }
     if (number >= 0) this.core.asks.expectLate((this.#hooks!.lateNumber = number), this)
+  }
+  #onWithdrawn(withdrawal: Withdrawal, error: () => TroupeError): void {
+    const replies = this.#hooks?.crossedReplies ?? []
+    if (this.#hooks !== undefined) this.#hooks.crossedReplies = undefined
+    if (withdrawal === 'received' && replies.length > 0) {
+      this.#answeredLate(undefined)
+      return this.#resolve(replies[0])
+    }
+    if (withdrawal === true) this.ran = 'no'
+    this.#rejectWith(error())
+    for (const reply of replies) this.#late(reply)
   }
   startedAt = 0
 

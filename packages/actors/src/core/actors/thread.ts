@@ -14,6 +14,9 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import type { ActorRef } from './ref.ts'
 import type { BehaviorThread } from '../behaviors/thread.ts'
 
+/** True if a cancelled handler will never start. `received`: it has replied with, or after, a value from a channel. */
+export type Withdrawal = boolean | 'received'
+
 export interface ActorThread extends BehaviorThread {
   /**
    * This thread's runtime itself, so that it can be passed as the receiver of a copied value. Refs in the copy then
@@ -25,11 +28,12 @@ export interface ActorThread extends BehaviorThread {
   readonly failures: Failures
   readonly shedder: { causeOfExpiry(): string | undefined }
   readonly cancellations: {
-    /** Cancels an ask at its handler, if that is cancellable. The result is true if the handler will never start. */
-    withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): boolean | Promise<boolean>
+    /** Cancels an ask at its handler, if that is cancellable. */
+    withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): Withdrawal | Promise<Withdrawal>
     isDeclared(ask: Ask): boolean
     reportLateReply(ask: Ask): void
   }
+  readonly channels: { discardReply(reply: unknown): void }
   /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */
   readonly routes: MovedAddresses
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }

@@ -72,6 +72,8 @@ export class Home {
   /** How many values at the front of the buffer have returned since the latest pause began. */
   #returned = 0
   #hasEndedReceiver = false
+  /** While this is positive, the end waits, since a value that was sent to another thread may yet come back. */
+  #confirmations = 0
   #isRetryScheduled = false
   /** How often in a row this channel has retried to complete waiting selects that another channel had locked. */
   #retries = 0
@@ -97,7 +99,8 @@ export class Home {
   get readiness(): number {
     const { state, buffer, chan } = this
     if (chan.port !== undefined) return chan.port.readiness
-    if (state === 'closed' && buffer.count === 0 && this.pauses === 0) return CAN_RECEIVE | CAN_SEND | IS_DRAINED
+    if (state === 'closed' && buffer.count === 0 && this.pauses === 0 && !this.#awaitsReturns())
+      return CAN_RECEIVE | CAN_SEND | IS_DRAINED
     const canReceive = buffer.count > 0 || this.senders.first !== undefined
     const canSend = state !== 'open' || buffer.count < this.capacity || !this.blocked
     return (canReceive ? CAN_RECEIVE : 0) | (canSend ? CAN_SEND : 0)
@@ -177,7 +180,7 @@ export class Home {
       if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return value
     }
-    if (this.state === 'closed') {
+    if (this.state === 'closed' && (isPoll || !this.#awaitsReturns())) {
       this.#hasEndedReceiver = true
       return DRAINED
     }
@@ -403,10 +406,20 @@ export class Home {
     for (let sender = this.#take(this.senders); sender !== undefined; sender = this.#take(this.senders)) sender.ended()
     if (this.buffer.count > 0) return
     if (this.state !== 'closed') return stopPrefetches(this)
+    if (this.#awaitsReturns()) return
     for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers)) {
       this.#hasEndedReceiver = true
       waiter.ended()
     }
+  }
+  /** For a drained channel: true until the threads that got its last values have confirmed them. Asks those if need be. */
+  #awaitsReturns(): boolean {
+    if (this.peers === undefined || this.peers.served.size === 0) return this.#confirmations > 0
+    this.#confirmations++
+    void withTimeout(this.core, MAX_PAUSE_MS, this.peers.confirmServed()).then(() => {
+      if (--this.#confirmations === 0 && this.chan.home === this) this.settle()
+    })
+    return true
   }
   /** Clears the errors for the `sides` that have got a new holder. */
   joined(sides: number): void {

@@ -37,6 +37,7 @@ import {
   TurnEnded,
   WorkCut,
 } from '../errors.ts'
+import { describeArguments } from '../supervision/argument-text.ts'
 import { cutGoroutine, reportStall } from '../supervision/cuts.ts'
 import { beginStopping, isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { go, Task } from './task.ts'
@@ -100,6 +101,8 @@ function isErrorOfStop(error: unknown): boolean {
 
 const IGNORED_REQUEST =
   'was asked to end, and was cut after 30 s, as it or one of its children went on; end each loop when its ctx.signal is aborted'
+const IGNORED_SIGNAL =
+  'ignores its ctx.signal, and was cut between two values for a leave or an upgrade; loop over input.values({ signal: ctx.signal })'
 
 type GoroutineOutcome = { readonly value: unknown } | { readonly error: TroupeError }
 
@@ -116,6 +119,8 @@ export class GoroutineRunner {
   awaitsDescendants = false
   needsOvertime = false
   hasLostMember = false
+  /** Called before a `for await` loop of the body takes its next value. */
+  beforeLoopRound: ((chan: Chan) => void) | undefined = undefined
   /** Set for a goroutine of `produce`. Such a goroutine takes a request to end only from this stream. */
   output: Stream | undefined = undefined
   /** The channels of the producers that this goroutine has started. Each stays listed unless its producer ends undisturbed. */
@@ -409,6 +414,27 @@ export class GoroutineRunner {
     if (this.#endRequest === undefined) [this.#endRequest, this.#askedAt] = [reason, this.cell.core.platform.now()]
     this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.reportStall())
     this.apply({ type: 'request', reachesAll })
+    if (this.supervised?.kind === 'service' && !this.hasSignal && this.successor && this.#isCutSoon) this.#cutAtInput()
+  }
+  /** True if a leave, an upgrade or a limited request will cut the goroutine, and report that. */
+  get #isCutSoon(): boolean {
+    const { phase, cuts } = threadOf(this.cell)
+    return !phase.isStaying || cuts !== undefined || this.#cancelRequestLimit !== undefined
+  }
+  /** Cuts a service between two rounds of a loop over its input. At the deadline, it may be in the middle of a job. */
+  #cutAtInput(): void {
+    const { cell } = this
+    if (this.beforeLoopRound !== undefined || !this.hasBegun) return
+    const { inputs } = describeArguments(cell.core, [this.args, this.mailbox])
+    this.beforeLoopRound = chan => {
+      // A close, or a value from its actor's `stopping` hook, tells it to return.
+      if (!inputs.includes(chan) || chan.closed || this.#state.work !== 'open' || this.stopped !== undefined) return
+      if (this.hasSignal || this.awaitsGoroutines || this.shields?.isOpen || !this.#isCutSoon) return
+      cutGoroutine(cell, 'it has ignored a request to end', IGNORED_SIGNAL)
+      requestStop(cell, false)
+    }
+    for (const wait of [...CancelScope.of(cell)])
+      if (wait instanceof Wait && wait.loops) this.beforeLoopRound(wait.chan)
   }
   /** Notes that this producer, or a goroutine that it has started, loops over a channel with a signal. */
   noteLoop(chan: Chan): void {
@@ -424,9 +450,7 @@ export class GoroutineRunner {
   reportStall(hasLostPeer = false): void {
     const { cell } = this
     const core = threadOf(cell)
-    // A leave, an upgrade and a limited request cut the goroutine, and report that.
-    const isCutSoon = !core.phase.isStaying || core.cuts !== undefined || this.#cancelRequestLimit !== undefined
-    if (this.stopped !== undefined || isCutSoon) return
+    if (this.stopped !== undefined || this.#isCutSoon) return
     if (this.hasLostMember) for (const member of childrenOf(cell)) core.goroutines.remoteStages.reportStall(member)
     const readsProducer = this.supervised?.kind === 'service' && (this.produced?.size ?? 0) > 0
     if (hasLostPeer || readsProducer || this.shields?.isOpen) reportStall(cell, () => core.describeWaitsOf(cell))

@@ -45,6 +45,7 @@ export interface MessagingThread extends TurnThread {
     concern(home: number): boolean
   }
   readonly channels: {
+    discardReply(reply: unknown): void
     /**
      * Tracks the ends of Go-style channels that are handed over while a value is serialized. Call `undo` if the value
      * is not sent.

@@ -71,9 +71,11 @@ export class Inbound {
         return this.#handoff(bytes, words, base, end, from)
     }
     const ask = this.#core.asks.forReply(words[base + 5]!)
-    if (ask === undefined) return // The ask has already ended: by its deadline, an abort, or its sender's stop.
     const body = start + frame.HEADER_WORDS * 4
-    if ((head & 3) === frame.PACKED) this.#answer(ask, kind, bytes, body, end)
+    if (ask === undefined) {
+      // The ask has already ended: by its deadline, an abort, or its sender's stop.
+      if (kind === frame.REPLY && (head & 3) === frame.PACKED) this.#discardReply(bytes, body, end)
+    } else if ((head & 3) === frame.PACKED) this.#answer(ask, kind, bytes, body, end)
     else ask.settle(((head >>> 2) & 63) === 0 ? undefined : this.#readSingle(head, bytes, body))
   }
 
@@ -184,6 +186,14 @@ export class Inbound {
   }
 
   /** Decodes a reply or failure, and settles the ask. A user's codec may throw, or be unknown on this thread. */
+  #discardReply(bytes: Uint8Array, start: number, end: number): void {
+    const core = this.#core
+    try {
+      core.channels.discardReply(core.platform.codec.decode(bytes, start, end, core))
+    } catch {
+      // The caller could not have decoded the reply either.
+    }
+  }
   #answer(ask: Ask, kind: number, bytes: Uint8Array, start: number, end: number): void {
     const core = this.#core
     let answer: unknown

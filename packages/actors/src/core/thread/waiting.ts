@@ -6,6 +6,7 @@ import { Ask, type From } from '../actors/ask.ts'
 import { grantsLeases } from '../behaviors/traits.ts'
 import { Selection } from '../channels/select/select.ts'
 import { Wait } from '../channels/waiter.ts'
+import { AskCycle } from '../errors.ts'
 import { isAnchor } from '../goroutines/group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
@@ -88,9 +89,15 @@ function awaitsOnlyChannels(waits: readonly WaitNode[]): boolean {
 }
 
 /** True if any code on this thread waits for a channel. */
-export function waitsForChannel({ channels, directory }: ChannelThread): boolean {
+export const waitsForChannel = (core: ChannelThread): boolean => channelWaitsOf(core).length > 0
+
+/** Rejects all sends, receives and selects of this thread, as nothing can complete them. */
+export function rejectDeadlocked(core: ChannelThread, text: string): void {
+  for (const wait of channelWaitsOf(core)) wait.abandon(new AskCycle(`deadlock: ${text}`))
+}
+function channelWaitsOf({ channels, directory }: ChannelThread): WaitNode[] {
   const lists = [channels.waitsOutsideActors, ...Array.from(directory, ({ extra }) => extra?.waits ?? [])]
-  return lists.some(waits => [...waits].some(wait => operationsOf(wait).length > 0))
+  return lists.flatMap(waits => [...waits].filter(wait => operationsOf(wait).length > 0))
 }
 
 /** True if a goroutine or a turn on this thread awaits a promise that Troupe does not know. */

@@ -1,4 +1,5 @@
-// Reports a deadlock that is certain: code waits for a channel, and nothing in the process can ever happen again.
+// Ends a deadlock that is certain: code waits for a channel, and nothing in the process can ever happen again. The log
+// lists the waits, and those for channels reject.
 //
 // The main thread asks each thread twice whether only a frame could wake it. If all say so both times, and none has run
 // in between, then no frame is under way either.
@@ -10,7 +11,7 @@
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import { isMainThread } from 'node:worker_threads'
 import type { OffloadThread } from '../../core/offload/thread.ts'
-import { awaitsOwnPromise, waitsForChannel } from '../../core/thread/waiting.ts'
+import { awaitsOwnPromise, rejectDeadlocked, waitsForChannel } from '../../core/thread/waiting.ts'
 import type { Endpoint } from '../../runtime/inspection/endpoint.ts'
 import { isInspected } from '../../runtime/threads/native.ts'
 import type { NodePlatform } from '../../runtime/threads/node-platform.ts'
@@ -19,6 +20,8 @@ import type { IdleExit } from '../closing/idle-exit.ts'
 
 /** The question by which the main thread gets a thread's `Rest`. Its argument says whether the check is the exact one. */
 export const REST_QUESTION = 'rest'
+/** The question that makes a thread reject its waits for channels. Its argument describes the deadlock. */
+export const DEADLOCK_QUESTION = 'deadlock'
 
 const CHECK_INTERVAL_MS = 1_000
 /** A process that only looks dead, as with a timer that is not ref'd, is checked ever more rarely, down to this. */
@@ -97,9 +100,19 @@ export class DeadlockWatch {
       const lines = (await this.#deps.describe()).map(line => `\n  ${line}`).join('')
       const text = `all goroutines are asleep, and nothing can wake them. These wait:${lines}`
       core.emit('log', { actor: 'deadlock', level: 'error', text, data: undefined })
+      await this.#rejectWaits(text)
+      this.#schedule()
     } catch {
       // This runtime cannot tell, or its permissions forbid the check.
     }
+  }
+
+  /** The main thread goes first. A goroutine's `finally` could close a channel, whose reader would take it for complete. */
+  async #rejectWaits(text: string): Promise<void> {
+    const { core, endpoint } = this.#deps
+    rejectDeadlocked(core, text)
+    const question = { name: DEADLOCK_QUESTION, args: text, timeoutMs: ANSWER_TIMEOUT_MS }
+    await Promise.all(this.#deps.threads().hosts.map(thread => endpoint.ask(String(thread), question)))
   }
 
   async #isDeadlocked(): Promise<boolean> {

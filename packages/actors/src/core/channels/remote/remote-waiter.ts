@@ -28,6 +28,7 @@ export class RemoteWaiter extends Waiter {
   }
   deliver(value: HeldValue): void {
     const { core, chan } = this.home
+    this.home.peers?.served.add(this.thread)
     try {
       this.tell(frame.VALUE, packable(value))
     } catch (error) {

@@ -7,6 +7,7 @@
 // - Code that may be background work is aborted only if it has taken the signal itself.
 import type { Address } from '../../actors/address.ts'
 import { type Asker, type Chain, hasInheritedDeadline } from '../../actors/ask.ts'
+import type { Withdrawal } from '../../actors/thread.ts'
 import { inMessage } from '../../actors/display-names.ts'
 import { Aborted, ActorStopped, Expired, hasCause, isCut, type TroupeError } from '../../errors.ts'
 import { mayGoUnhandled } from '../../actors/harmless-rejections.ts'
@@ -66,6 +67,11 @@ export class CancellableAsk extends TimerNode implements Asker {
   reason: TroupeError | undefined = undefined
   /** True from the start of the turn until it ends or pipes. All its waits are then taken to be awaited. */
   ownsWork = false
+  /** True once the turn has taken a value from a channel, which would be lost with its reply. */
+  hasReceived = false
+  /** The turn's latest receive or select, while that waits. */
+  #receiving: Promise<unknown> | undefined = undefined
+  #onEnded: (() => void) | undefined = undefined
   readonly #caller: Asker
   readonly #method: string
   #context: TurnContext | undefined = undefined
@@ -102,6 +108,7 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
   reply(value: unknown, from: Address, method: string): void {
     this.release()
+    if (this.hasReceived) this.cell.core.cancellations.noteReceived(this.key)
     this.#caller.reply(value, from, method)
   }
   fail(error: TroupeError): void {
@@ -131,6 +138,22 @@ export class CancellableAsk extends TimerNode implements Asker {
     if (cancellations.held.size === 0) scheduler.readClockEveryTurn(false)
     if (this.slot >= 0) timers.clear(this)
     this.disownWork()
+    this.#onEnded?.()
+  }
+  /** Follows a receive or a select of the turn. */
+  noteReceive(result: Promise<object>): void {
+    const end = (got?: object): void => {
+      this.hasReceived ||= got !== undefined && 'done' in got && got.done !== true
+      if (this.#receiving === receiving) this.#receiving = undefined
+    }
+    const receiving = (this.#receiving = result.then(end, () => end()))
+  }
+  /** For a cancellation: resolves once a turn that has taken a value has ended. Undefined if it cannot have taken one. */
+  afterReceived(): Promise<Withdrawal> | undefined {
+    if (!this.hasReceived && this.#receiving === undefined) return undefined
+    const ended = new Promise<Withdrawal>(resolve => (this.#onEnded = () => resolve('received')))
+    // Another thread may have chosen the receive already.
+    return Promise.resolve(this.#receiving).then(() => this.hasReceived && ended)
   }
   disownWork(): void {
     this.ownsWork = false

@@ -6,7 +6,9 @@
 // Invariants:
 // - The thread that has the ask speaks first, so a cancellation needs no route through routers, forwards and moves.
 // - Only `cancelAsk`'s answer lets a caller say `ran: 'no'` of an ask that has left its hands.
+// - If the turn has taken a value from a channel, that answer follows its reply, which the caller then accepts.
 import type { Ask, Asker } from '../../actors/ask.ts'
+import type { Withdrawal } from '../../actors/thread.ts'
 import { declaresCancellable } from '../../behaviors/definition.ts'
 import { layersIn } from '../../behaviors/traits.ts'
 import { withTimeout } from '../../timeout.ts'
@@ -18,6 +20,7 @@ import { CancelScope } from './cancel-scope.ts'
 /** How long a caller that gives up waits to learn whether its handler had started. A busy thread cannot answer. */
 const MAX_ANSWER_WAIT_MS = 100
 const MAX_EARLY_CANCELLATIONS = 10_000
+const MAX_RECEIVED = 10_000
 const NO_HANDLE = { thread: -1, number: -1 }
 
 export class Cancellations {
@@ -27,6 +30,8 @@ export class Cancellations {
   readonly #early = new Map<string, number>()
   /** When the last early cancellation lapses. An ask that reaches this thread later needs no look-up. */
   earlyUntil = -Infinity
+  /** The latest asks whose turns have taken a value from a channel, and have replied. */
+  readonly #received = new Set<string>()
   readonly #core: TurnThread
 
   constructor(core: TurnThread) {
@@ -48,19 +53,23 @@ export class Cancellations {
     else if (!this.#core.peers.hasLost(thread)) calls.send(thread, 'followAsk', [number])
     return ask
   }
-  /** Cancels the ask `number` of `thread`. Returns true if it was queued here, and so will never run. */
-  cancel(thread: number, number: number, isExpired: boolean): boolean {
+  /** Cancels the ask `number` of `thread`. */
+  cancel(thread: number, number: number, isExpired: boolean): Withdrawal | Promise<Withdrawal> {
     const { platform, limits } = this.#core
     const key = this.#keyOf(thread, number)
     const ask = this.held.get(key)
     if (ask === undefined) {
       this.#early.set(key, (this.earlyUntil = platform.now() + limits.askDeadline))
       if (this.#early.size > MAX_EARLY_CANCELLATIONS) this.#early.delete(this.#early.keys().next().value!)
-      return false
+      return this.#received.has(key) && 'received'
     }
+    const received = ask.afterReceived()
     ask.cancel(isExpired || ask.until <= platform.now())
     // Until an actor has arrived, its move may be undone, and its old thread has a copy of the ask.
-    return ask.isDropped && ask.cell.status !== 'arriving'
+    return received ?? (ask.isDropped && ask.cell.status !== 'arriving')
+  }
+  noteReceived(key: string): void {
+    if (this.#received.add(key).size > MAX_RECEIVED) this.#received.delete(this.#received.keys().next().value!)
   }
   /** Returns true if a cancellation has come for an ask whose turn is about to start. */
   isDropped(asker: Asker): boolean {
@@ -84,14 +93,14 @@ export class Cancellations {
       // A goroutine's ask joins its scope only now, as an ask to a plain handler must go on after a stop.
       const sender = ask.sender?.present as Cell | undefined
       if (ask.addFollower(thread) && sender?.extra?.run !== undefined) CancelScope.of(sender).addAsk(ask)
-    } else if (thread === platform.thread) this.cancel(thread, number, false)
+    } else if (thread === platform.thread) void this.cancel(thread, number, false)
     else calls.send(thread, 'cancelAsk', [number, false])
   }
   /** Makes a queued ask fail as expired instead of starting its turn. Any thread may hold the ask, so all are told. */
   dropIfQueued(ask: Ask): void {
     const { calls, nodes } = this.#core
     const { thread: self, number } = ask.handle()
-    this.cancel(self, number, false)
+    void this.cancel(self, number, false)
     for (const thread of nodes.everywhere)
       if (!this.#core.peers.hasLost(thread)) calls.send(thread, 'cancelAsk', [number, false])
   }
@@ -100,22 +109,26 @@ export class Cancellations {
     return CancelScope.of(cell)
   }
   /**
-   * Cancels an ask that its caller has given up, at the threads that follow it. Returns whether it was still queued, or
-   * a promise of that if another thread must answer.
+   * Cancels an ask that its caller has given up, at the threads that follow it. Returns a promise if another thread
+   * must answer, or the handler may be about to reply with a channel's value.
    */
-  withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): boolean | Promise<boolean> {
+  withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): Withdrawal | Promise<Withdrawal> {
     const core = this.#core
     const { thread: self } = core.platform
     const { number } = ask
     if (number < 0) return false
-    if (followers.includes(self) && this.cancel(self, number, isExpired)) return true
+    const here = followers.includes(self) && this.cancel(self, number, isExpired)
+    if (here === true) return true
     const isUnfollowed = followers.length === 0
-    const threads = isUnfollowed && !isExpired ? this.#likelyHolders(ask) : followers
+    const threads = isUnfollowed ? this.#likelyHolders(ask) : followers
     const answers = threads
       .filter(thread => thread !== self && !this.#core.peers.hasLost(thread))
       .map(thread => core.calls.ask(thread, 'cancelAsk', [number, isExpired], isUnfollowed).catch(() => false))
+    if (here !== false) answers.push(Promise.resolve(here))
     if (answers.length === 0) return false
-    return withTimeout(core, MAX_ANSWER_WAIT_MS, Promise.all(answers)).then(all => all?.includes(true) === true)
+    return withTimeout(core, MAX_ANSWER_WAIT_MS, Promise.all(answers)).then(
+      all => (all?.find(answer => answer !== false) ?? false) as Withdrawal,
+    )
   }
   /**
    * A thread that computes reads no ask, and would start it as soon as it has. So if the handler is known to be
