@@ -2,6 +2,8 @@
 // slower, and falls to what adds QUEUE_MS to a round trip. So a store that is only far away gets ever larger batches.
 //
 // Invariants:
+// - Overload slows down every batch. So while some batches to a distant store are quick, the others are taken for uneven
+//   latency, as from a wait for a connection.
 // - A batch that has met a failure measures nothing.
 // - It sets no timer and draws no random number, so measuring does not change a simulation.
 import type { SentBatch } from '../../store/group-commit.ts'
@@ -12,6 +14,11 @@ export const QUEUE_MS = 200
 const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
+/** A store is distant if a single operation takes this long. One that has never been faster keeps FIRST_LIMIT. */
+const DISTANT_MS = 100
+/** For how many batches a quick one counts, and how many times its load it can vouch for. */
+const RECENT_BATCHES = 8
+const MAX_PROVEN_FACTOR = 4
 
 export class StoreLimit {
   operations: number = FIRST_LIMIT
@@ -22,10 +29,17 @@ export class StoreLimit {
   #load = 0
   #addedMs = 0
   #previous = { load: 0, ms: 0 }
+  /** The time of the latest single operation, or of a quicker batch since. */
+  #distanceMs = Infinity
+  /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
+  readonly #provenLoads: number[] = []
+  /** The load that the store can take, whatever the averages say. */
+  #safeLoad = 0
 
   /** The operations per ms that the store seems able to do. It is Infinity until a load has slowed the store down. */
   get rate(): number {
-    return this.#addedMs === 0 ? Infinity : this.#load / this.#addedMs
+    if (this.#addedMs === 0) return Infinity
+    return Math.max(this.#load / this.#addedMs, this.#safeLoad / (QUEUE_MS + this.#shortestMs))
   }
 
   /** The load that would keep the store busy for `ms`, beyond the time that it takes to get there. */
@@ -41,10 +55,17 @@ export class StoreLimit {
     const isFlat = load >= 2 * previous.load && Math.abs(ms - previous.ms) <= WEIGHT * ms
     if (ms < this.#roundTripMs || load === 1 || isFlat) this.#roundTripMs = ms
     this.#shortestMs = Math.min(this.#shortestMs, ms)
+    this.#distanceMs = load === 1 ? ms : Math.min(this.#distanceMs, ms)
+    this.#safeLoad = this.#distanceMs < DISTANT_MS ? 0 : this.#safeLoadAfter(load, longestMs)
     this.#load += WEIGHT * (load - this.#load)
     this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)
     const grown = Math.max(this.operations, 2 * size)
     this.operations = Math.max(1, Math.min(grown, this.fitting()))
+  }
+  #safeLoadAfter(load: number, longestMs: number): number {
+    const proven = load * Math.min(MAX_PROVEN_FACTOR, QUEUE_MS / (longestMs - this.#distanceMs))
+    if (this.#provenLoads.push(proven) > RECENT_BATCHES) this.#provenLoads.shift()
+    return Math.max(this.#shortestMs < DISTANT_MS ? 0 : FIRST_LIMIT, ...this.#provenLoads)
   }
   /** Work has waited for `ms` while the store had none, so it needs less of the store than was measured. */
   noteIdle(ms: number): void {
