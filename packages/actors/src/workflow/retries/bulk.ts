@@ -8,7 +8,7 @@ import { checkOptions } from '../../client/check-options.ts'
 import type { KeyedRefs, RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { Keyed } from '../../hosting/hosted.ts'
-import type { FieldsOf, Where } from '../../persistent/indexes/find-keys.ts'
+import { type FieldsOf, findKeys, type Where } from '../../persistent/indexes/find-keys.ts'
 import { groupIndex } from '../../persistent/indexes/group-index.ts'
 import { checkPersistentGroup } from '../../persistent/keys.ts'
 import { PersistentThread, type StoringThread } from '../../persistent/thread.ts'
@@ -27,7 +27,7 @@ export type BulkChange = keyof typeof STATUSES
 export interface ChangedRuns {
   /** How many runs were retried or deleted. */
   readonly count: number
-  /** Why some runs that match may be left: they did not answer, their retry needs `force`, or the index is incomplete. */
+  /** Why some runs that match may be left: they did not answer, their retry needs `force`, or the index has changed. */
   readonly incomplete?: string | undefined
 }
 export interface ChangedPage extends ChangedRuns {
@@ -46,7 +46,7 @@ export interface PageRequest extends RetryOptions {
 /**
  * Retries the failed runs of a workflow, or those that match: `await retryRuns(orders, { where: { step: 'charge' } })`.
  * With the status `'stuck'`, it resumes those. They keep their order in a queue. It does not wait for their
- * ends. `force` is that of a run's `retry`. Rejects with InvalidCall.
+ * ends. `force` is that of a run's `retry`. Rejects with InvalidCall, and like `findKeys` for an incomplete index.
  */
 export function retryRuns<B>(
   group: Keyed<B>,
@@ -57,7 +57,7 @@ export function retryRuns<B>(
 
 /**
  * Deletes the runs of a workflow that match. `where` must name a status. Stuck runs are terminated first, queued ones
- * cancelled, and running ones cannot be deleted. Rejects with InvalidCall.
+ * cancelled, and running ones cannot be deleted. Rejects like `retryRuns`.
  */
 export function deleteRuns<B>(
   group: Keyed<B>,
@@ -75,6 +75,10 @@ async function changeRuns(
   checkOptions(`${change}Runs`, options, { where: 'object', force: 'boolean' })
   if (change !== 'retry') checkOptions(`${change}Runs`, options, ['where'])
   const { store } = PersistentThread.of(refs.group.core as StoringThread)
+  const { status, others } = checkWhere(refs, change, { ...options.where })
+  // No run is changed until the index can name them all.
+  if (Object.keys(others).length > 0)
+    await findKeys(group as Keyed<unknown>, { where: { ...others, status }, limit: 1 })
   return await changeAllPages(page =>
     store.query(`${change}Runs`, () =>
       changePage(refs, change, { ...options.where }, { ...page, force: options.force }),
@@ -101,11 +105,7 @@ export async function changePage(
   where: Where,
   { after, putsOffQueued, queued, force }: PageRequest,
 ): Promise<ChangedPage> {
-  const { name } = refs.group
-  if (!refs.protocol.methods.has(START_CHILD)) throw new InvalidCall(`'${name}' is no workflow`)
-  const { status = change === 'retry' ? 'failed' : undefined, ...others } = where
-  if (typeof status !== 'string' || !STATUSES[change].includes(status))
-    throw new InvalidCall(`name the status of the runs to ${change}; it must be one of ${STATUSES[change].join(', ')}`)
+  const { status, others } = checkWhere(refs, change, where)
   const apply = (run: RoutedRef): Promise<boolean> => changeRun(run, change, status, { force })
   if (queued !== undefined)
     return await changeLists(refs, apply, [...Map.groupBy(queued, ({ queue }) => queue).values()])
@@ -115,6 +115,13 @@ export async function changePage(
   const lists = items.flatMap((item, at) => (putOff[at] === undefined ? [[item]] : []))
   const { count, incomplete: why = incomplete?.why } = await changeLists(refs, apply, lists)
   return { count, next, incomplete: why, queued: putOff.filter(run => run !== undefined) }
+}
+
+function checkWhere(refs: KeyedRefs, change: BulkChange, where: Where): { status: string; others: Where } {
+  if (!refs.protocol.methods.has(START_CHILD)) throw new InvalidCall(`'${refs.group.name}' is no workflow`)
+  const { status = change === 'retry' ? 'failed' : undefined, ...others } = where
+  if (typeof status === 'string' && STATUSES[change].includes(status)) return { status, others }
+  throw new InvalidCall(`name the status of the runs to ${change}; it must be one of ${STATUSES[change].join(', ')}`)
 }
 
 async function peekQueued({ group: { core, name: group } }: KeyedRefs, key: string): Promise<QueuedRun | undefined> {
