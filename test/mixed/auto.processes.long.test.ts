@@ -77,7 +77,7 @@ describe.skipIf(!hasPgBouncer)('on PostgreSQL', () => {
 
     await primary.crash()
     await expectHealth(b, { majority: true, unconfirmedSince: expect.any(Number) })
-    await expect.poll(() => b.stderr, PATIENTLY).toContain('reads here may be old')
+    await expect.poll(() => b.stderr, PATIENTLY).toContain('it starts a second cluster')
     await standby.promote()
     proxy.target = await standby.startPgBouncer()
     proxy.silence()

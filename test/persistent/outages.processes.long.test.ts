@@ -9,7 +9,7 @@ import { onStores, PATIENT, range, type Started } from './lab.ts'
 
 const isDown = ({ system }: Started): boolean => system.health().store?.state === 'down'
 
-/** While `breakStore` lasts, a write waits and a key that is awake answers reads. Then the write goes on by itself. */
+/** While `breakStore` lasts, a write waits. Then it goes on by itself, and so does a read that was asked meanwhile. */
 async function expectWriteToWait(started: Started, breakStore: () => Promise<() => Promise<unknown>>): Promise<void> {
   const [a, b, reader] = ['a', 'b', 'reader'].map(key => started.boxes.at(key).with(PATIENT))
   await Promise.all([a!.ask.add(), reader!.ask.add()])
@@ -17,9 +17,10 @@ async function expectWriteToWait(started: Started, breakStore: () => Promise<() 
   let reply: number | undefined
   const written = a!.ask.pass(b!).then(count => (reply = count))
   await expect.poll(() => isDown(started)).toBe(true)
-  expect([(await reader!.ask.get()).count, reply]).toEqual([1, undefined])
+  const read = reader!.ask.get()
+  expect(reply).toBeUndefined()
   await mend()
-  expect(await written).toBe(2)
+  expect([await written, (await read).count]).toEqual([2, 1])
   await expect.poll(async () => (await b!.ask.get()).count).toBe(1)
   await expect.poll(() => isDown(started)).toBe(false)
   expect(started.troubles).toEqual([])

@@ -57,16 +57,16 @@ describe('a lone process', () => {
       expect([await requests, processes.logs]).toEqual([0, []])
     }))
 
-  test('reads through an outage, also after it has stood still', () =>
+  test('reads through a short outage, and waits for the end of a long one', () =>
     withProcesses(async processes => {
       const { system, ask } = await start(processes)
       await ask.add()
       system.store.isDown = true
-      for (const _ of upTo(20))
+      for (const _ of upTo(4))
         expect(await processes.sleep(300).then(() => processes.time(() => ask.get()))).toBeLessThan(20)
-      await processes.sleep(5_000).then(processes.freeze(system))
-      system.store.isDown = true
-      expect(await ask.get()).toBe(1)
+      await processes.sleep(5_000)
+      void processes.sleep(1_000).then(() => (system.store.isDown = false))
+      expect(await processes.time(async () => expect(await ask.get()).toBe(1))).toBeGreaterThan(1_000)
     }))
 
   test.each([
@@ -316,7 +316,7 @@ describe('a key that is taken back from a script', () => {
       release()
       await processes.sleep(150)
       stoppingMs = ms
-      await server.close()
+      await server.close({ drain: false })
       stoppingMs = 0
       expect(await (await diariesOf(processes.start())).at('k').ask.read()).toEqual(['server', 'script', 'stopping'])
     }),

@@ -1,9 +1,10 @@
-// A lone process goes on reading while it cannot reach its store.
+// What a process does while it cannot reach its store, after the store has lost commits, and beside another one.
 import { behavior } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
-import { singleton } from '@troupe/ring'
-import { expect, test } from 'vitest'
-import { withProcesses } from './simulated.ts'
+import type { Simulation } from '@troupe/actors/testing'
+import { sharded, singleton } from '@troupe/ring'
+import { describe, expect, test } from 'vitest'
+import { type Processes, withProcesses } from './simulated.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',
@@ -11,12 +12,12 @@ const tally = behavior(import.meta, {
   handlers: { add: ctx => ++ctx.state.count, get: ctx => ctx.state.count },
 })
 
-test.each([0, 1])('it warns afterwards, once, only if a script has run meanwhile (scripts: %i)', scripts =>
+test.each([0, 1])('a read waits for the store, as another process may have taken over (scripts: %i)', scripts =>
   withProcesses(async processes => {
     const server = processes.start(1)
-    const { ask } = await server.spawn(singleton(persistent(tally)))
+    const ref = await server.spawn(singleton(persistent(tally)))
     for (const _outage of [1, 2]) {
-      const count = await ask.add()
+      const count = await ref.ask.add()
       server.store.isDown = true
       await processes.sleep(5_000)
       if (scripts > 0) {
@@ -24,10 +25,81 @@ test.each([0, 1])('it warns afterwards, once, only if a script has run meanwhile
         await (await script.spawn(singleton(persistent(tally)))).ask.add()
         await script.close()
       }
+      const read = ref.with({ deadline: 60_000 }).ask.get()
+      await processes.sleep(1_000)
       server.store.isDown = false
-      await processes.sleep(2_000)
-      expect(await ask.get()).toBe(count + scripts)
+      expect(await read).toBe(count + scripts)
     }
-    expect(processes.logs.filter(text => text.includes('may have been old'))).toHaveLength(scripts)
   }),
 )
+
+test.each([0, 3_000])('a process that only reads notices that its commits are lost, after an outage of %i ms', ms =>
+  withProcesses(async processes => {
+    const server = processes.start(2).on('storeRewound', () => {})
+    const tallies = await server.spawn(sharded(persistent(tally), { shards: 4 }))
+    const all = (call: 'add' | 'get') => Promise.all(Array.from('abcdef', key => tallies.at(key).ask[call]()))
+    await all('add')
+    const restore = server.store.backup()
+    await all('add')
+    server.store.isDown = ms > 0
+    restore()
+    await processes.sleep(ms || 6_500)
+    server.store.isDown = false
+    expect([await all('get'), await all('add')]).toEqual([Array(6).fill(1), Array(6).fill(2)])
+    await processes.sleep(20_000)
+    expect(server.health().store?.rewinds).toBe(1)
+  }),
+)
+
+describe.each(['plain', 'persistent'])('a %s singleton with a timer', kind => {
+  const ticks = new Set<string>()
+  const job = behavior(import.meta, {
+    name: `${kind} job`,
+    state: (process: string) => ({ process }),
+    started: ctx => void ctx.every(100, 'tick'),
+    handlers: { tick: ctx => void ticks.add(ctx.state.process) },
+  })
+  async function start(processes: Processes, init: string): Promise<Simulation> {
+    const system = processes.start(1)
+    await system.spawn(singleton(kind === 'plain' ? job : persistent(job), { init }))
+    return system
+  }
+  /** Resolves with the processes whose timers fire in the second after `ms`. */
+  async function runnersAfter(processes: Processes, ms: number): Promise<string[]> {
+    await processes.sleep(ms)
+    ticks.clear()
+    await processes.sleep(1_000)
+    return [...ticks]
+  }
+
+  test('runs in the first process, also through an outage, and in the next one once that has ended', () =>
+    withProcesses(async processes => {
+      const first = await start(processes, 'a')
+      expect(await runnersAfter(processes, 0)).toEqual(['a'])
+      const [second, third] = [
+        await start(processes, 'b'),
+        await processes.sleep(3_000).then(() => start(processes, 'c')),
+      ]
+      expect(await runnersAfter(processes, 5_000)).toEqual(['a'])
+      for (const { store } of [first, second, third]) store.isDown = true
+      await processes.sleep(20_000)
+      for (const { store } of [first, second, third]) store.isDown = false
+      expect(await runnersAfter(processes, 5_000)).toEqual(['a'])
+      await first.close()
+      expect(await runnersAfter(processes, 2_500)).toEqual(['b'])
+      processes.kill(second)
+      expect(await runnersAfter(processes, 15_000)).toEqual(['c'])
+    }))
+
+  test('stops in a process that was taken for dead', () =>
+    withProcesses(async processes => {
+      const first = await start(processes, 'a')
+      await processes.sleep(1_000)
+      await start(processes, 'b')
+      await processes.sleep(3_000)
+      const thaw = processes.freeze(first)
+      expect(await runnersAfter(processes, 15_000)).toEqual(['b'])
+      thaw()
+      expect(await runnersAfter(processes, 6_000)).toEqual(['b'])
+    }))
+})

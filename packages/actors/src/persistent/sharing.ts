@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - While the process is alone, a turn costs one look at the clock, and no key has a lock.
-// - A thread that has stood still runs no turn until the store has confirmed it, or has been silent for a while.
+// - No turn starts after the latest view has run out, as another process may have taken over. That looks like an outage.
 // - The thread asks for its next view only when its busy keys are locked. That lets a newcomer in.
 import type { StoreClient } from '../store/client.ts'
 import { idOf } from '../store/names.ts'
@@ -13,19 +13,12 @@ import type { Activation } from './activation.ts'
 import { KeyLock } from './key-lock.ts'
 import type { StoringThread } from './thread.ts'
 
-const TICK_MS = 500
-/** After a longer pause between two ticks, others may have taken this process for dead. */
-const MAX_PAUSE_MS = 1_500
-/** So many ticks without a view mean an outage, in which a lone process goes on reading. */
-const OUTAGE_TICKS = 4
 /** A spawn waits no longer, as on a full disk. It covers the lapse of a lone process's row. */
 const ADMISSION_TIMEOUT_MS = 4_000
 const RETRY_DELAY_MS = 200
 const MAX_BATCH_KEYS = 500
 /** A batch that takes longer may have met an outage, in which others could not renew their locks. */
 const SLOW_BATCH_MS = 1_000
-const TAKEN_FOR_DEAD =
-  "this process went on from memory while it could not reach the store, which has dropped its record meanwhile. If another process has run, reads here may have been old, and steps may have run twice; no commit is lost. To run several processes, give each node: 'auto'"
 
 export class Sharing {
   mode: PresenceView['mode']
@@ -38,13 +31,8 @@ export class Sharing {
   readonly #store: StoreClient
   readonly #locks = new Map<string, KeyLock>()
   readonly #staleGroups = new Set<string>()
-  #trustedUntil: number
   /** The end of the latest view's lease. After it, others may have deleted this process's row, and ignore its locks. */
   #viewEnd = Infinity
-  #firstBeat: PresenceView['firstBeat'] = undefined
-  /** True if turns could run from memory after the latest view had run out. */
-  #hasOutrunView = false
-  #silentTicks = 0
   #evictsFrom = 0
   /** The latest round of requests. Each round follows the one before it. */
   #round = Promise.resolve()
@@ -55,7 +43,6 @@ export class Sharing {
     this.#store = store
     const isExclusive = core.platform.store!.isExclusive === true
     this.mode = isExclusive ? 'alone' : 'waiting'
-    this.#trustedUntil = isExclusive ? Infinity : 0
     if (isExclusive) return
     this.admitted = this.#admission.promise.finally(core.later(ADMISSION_TIMEOUT_MS, this.#admission.resolve))
     // Deferred, so that the loop does not run in the async context of the first caller.
@@ -64,7 +51,7 @@ export class Sharing {
 
   /** True if no other process uses keys. */
   get isAlone(): boolean {
-    return this.mode === 'alone' && this.#core.platform.now() < this.#trustedUntil
+    return this.mode === 'alone' && this.#core.platform.now() < this.#viewEnd
   }
 
   /**
@@ -105,7 +92,6 @@ export class Sharing {
 
   async #follow(): Promise<void> {
     const core = this.#core
-    this.#tick()
     for (let beat = 0; !this.#store.isClosed;) {
       const askedAt = core.platform.now()
       const view = await this.#store.presence(core.platform.thread, beat, this.mode === 'alone').catch(() => {})
@@ -120,20 +106,14 @@ export class Sharing {
     return this.#core.sleep(RETRY_DELAY_MS)
   }
 
-  async #adopt({ mode, term, firstBeat, departedAt, leaseMs }: PresenceView, askedAt: number): Promise<void> {
-    if (this.#hasOutrunView && firstBeat !== this.#firstBeat) {
-      const line = { actor: 'store', level: 'warn', text: TAKEN_FOR_DEAD, data: undefined }
-      this.#core.stateChecks.logOnce(line)
-    }
-    this.#hasOutrunView = false
-    this.#firstBeat = firstBeat
+  async #adopt({ mode, term, departedAt, leaseMs }: PresenceView, askedAt: number): Promise<void> {
     this.mode = mode
     this.departedAt = departedAt
     if (mode !== 'waiting') this.#admission.resolve()
-    this.#silentTicks = 0
     if (!this.#hasView) this.#spareOthers()
     if (term !== this.term) this.#startTerm(term)
-    this.#trust((this.#viewEnd = askedAt + leaseMs))
+    this.#viewEnd = askedAt + leaseMs
+    if (this.isAlone) for (const [id, lock] of this.#locks) if (lock.endIfNeedless()) this.#locks.delete(id)
     await this.#startRound()
   }
 
@@ -143,27 +123,10 @@ export class Sharing {
 
   #startTerm(term: number): void {
     this.term = term
-    this.#trustedUntil = 0
     for (const { extra } of this.#core.directory) {
       const activation = extra?.transactions as Activation | undefined
       if (activation !== undefined && KeyLock.isNeededBy(activation)) this.#lockOf(activation).dueAt = 0
     }
-  }
-
-  #tick(): void {
-    const now = this.#core.platform.now()
-    if (now < this.#trustedUntil || ++this.#silentTicks >= OUTAGE_TICKS) {
-      this.#silentTicks = 0
-      this.#hasOutrunView ||= this.mode === 'alone' && now >= this.#viewEnd
-      this.#trust(now + MAX_PAUSE_MS)
-    }
-    this.#core.later(TICK_MS, () => this.#store.isClosed || this.#tick())
-  }
-
-  #trust(until: number): void {
-    this.#trustedUntil = Math.max(this.#trustedUntil, until)
-    if (!this.isAlone) return
-    for (const [id, lock] of this.#locks) if (lock.endIfNeedless()) this.#locks.delete(id)
   }
 
   // ── locks ─────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -65,7 +65,10 @@ export class StoreClient extends QueryForwarder {
         sender: platform.node && (() => senderOf(platform)),
       },
     )
-    connection.onRewound = () => this.#rewound()
+    connection.onRewound = () => {
+      this.#rewound()
+      this.#commits.startOver()
+    }
   }
 
   /** The queue of this thread's operations, for measuring it. */

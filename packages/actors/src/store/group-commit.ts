@@ -179,6 +179,12 @@ export class GroupCommit {
     throw new SystemClosed(CLOSED.reason)
   }
 
+  /** Call it when another writer has found that the store has lost commits, so that no later batch fails for that. */
+  startOver(): void {
+    for (const writers of this.#writers) writers.reset()
+    for (const lane of this.#lanes) lane.failUnsent(REWOUND)
+  }
+
   /** Resolves when no operation is queued or in flight. While the store is down, that happens only on `close`. */
   drained(): Promise<void> {
     if (this.#lanes.every(lane => !lane.isBusy)) return Promise.resolve()

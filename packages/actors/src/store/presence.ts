@@ -52,6 +52,8 @@ export interface PresenceDeps {
   readonly process: LocalProcess
   readonly clock: StoreClock
   readonly renew: ProcessTables['renew']
+  /** Gets each new view's mode. The next renewal waits for it. */
+  onMode?(mode: PresenceView['mode']): Promise<void>
   /** Gets the number of other processes after each renewal, unless this process is waiting. */
   onOthers(count: number): void
 }
@@ -134,6 +136,7 @@ export class Presence {
     this.#leaseEnd = sentAt + LEASE_SHARE * lapseMs(isAlone)
     this.#nextView.resolve()
     this.#nextView = Promise.withResolvers()
+    await this.#deps.onMode?.(mode)
     if (mustWait) return RETRY_INTERVAL_MS
     this.#deps.onOthers(others.length)
     return RENEW_INTERVAL_MS

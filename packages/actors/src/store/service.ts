@@ -3,10 +3,11 @@
 //
 // Invariants:
 // - Each call tries once. Its caller retries, so a failed attempt to open is repeated by the next call.
-// - When one writer finds that the store has lost commits, all threads of the node are notified.
+// - When the store has lost commits, all threads of the node are notified. A writer finds that out, or else a renewal.
 // - The service holds nothing that a writer needs, so a new one can replace it at any time.
 import { InvalidCall } from '../core/errors.ts'
 import type { StoreIdentity } from '../core/platform.ts'
+import { ConfirmedBatches } from './confirmed-batches.ts'
 import {
   type BatchResult,
   type GroupStatistics,
@@ -19,13 +20,16 @@ import { reasonOf, storeError, StoreUnavailable, StoreUnusable } from './errors.
 import { isQuery, mayTakeLong, runQuery, type StoreQuery } from './forwarding.ts'
 import { HealthMonitor, PROBE_KEY, type StoreClock, type StoreHealth } from './health.ts'
 import { type LocalProcess, Presence } from './presence.ts'
-import type { LockBatch } from './process-tables.ts'
+import type { LockAnswer, LockBatch, Renewal, Renewed } from './process-tables.ts'
+import { SingletonLocks } from './singleton-locks.ts'
 
 const EXPIRE_INTERVAL_MS = 60_000
 /** How many rows of each kind one call of `expire` deletes. It holds the write lock meanwhile. */
 const EXPIRE_LIMIT = 1_000
 /** How long a measurement waits for the backlog. After that it has the last known one. */
 const BACKLOG_TIMEOUT_MS = 500
+/** How often a renewal also looks for lost commits. After a failure, as in a failover, it does so at once. */
+const LOSS_CHECK_INTERVAL_MS = 5_000
 
 /** The names of the calls that `StoreService.call` takes. */
 export type ServiceCall =
@@ -42,6 +46,7 @@ export type ServiceCall =
   | 'presence'
   | 'beats'
   | 'lock'
+  | 'singleton'
 
 export interface OpenedStore {
   readonly info: StoreInfo
@@ -93,6 +98,10 @@ export class StoreService {
   readonly #monitor: HealthMonitor
   readonly #groups = new Set<string>()
   readonly #totals: StoreTotals = { transactions: 0, transactionMs: 0, commits: 0, fenced: 0, failures: 0 }
+  readonly #confirmed = new ConfirmedBatches()
+  readonly #singletons = new SingletonLocks()
+  /** When the next look for lost commits is due, and the total of failures at the last one. */
+  #lossCheck = { at: -Infinity, failures: 0 }
   #backlog: readonly GroupStatistics[] = []
   #readingBacklog: Promise<void> | undefined
   #store: StateStore | undefined
@@ -148,10 +157,12 @@ export class StoreService {
         return await (this.#presence ??= this.#startPresence()).next(...(args as Parameters<Presence['next']>))
       case 'beats':
         return await this.#watched(undefined, store => store.processes.beats(this.#deps.process.cluster))
-      case 'lock': {
-        const sender = { process: this.#deps.process.id, now: Math.floor(this.#deps.clock.wall()) }
-        return await this.#watched(undefined, store => store.processes.lock({ ...(args[0] as LockBatch), ...sender }))
-      }
+      case 'lock':
+        return await this.#lock(args[0] as LockBatch)
+      case 'singleton':
+        await this.#info()
+        this.#presence ??= this.#startPresence()
+        return await this.#singletons.standingOf(args[0] as string, this.#deps.clock.now())
     }
   }
 
@@ -171,9 +182,35 @@ export class StoreService {
       clock,
       // The last renewal, which deletes the row, follows the close.
       renew: renewal =>
-        this.#isClosed ? processes.renew(renewal) : this.#watched('renew', () => processes.renew(renewal)),
+        this.#isClosed ? processes.renew(renewal) : this.#watched('renew', store => this.#renew(store, renewal)),
+      onMode: mode =>
+        this.#singletons.update(mode, clock.now(), requests => this.#lock({ thread: 0, evicts: false, requests })),
       onOthers: count => this.#monitor.sharedWith(count),
     })
+  }
+
+  /** A node that only reads would serve lost state for good. So no renewal after an outage lets turns start without a look. */
+  async #renew(store: StateStore, renewal: Renewal): Promise<Renewed | undefined> {
+    const [now, { failures }] = [this.#deps.clock.now(), this.#totals]
+    if (now < this.#lossCheck.at && failures === this.#lossCheck.failures) return await store.processes.renew(renewal)
+    const [renewed, hasLost] = await Promise.all([
+      store.processes.renew(renewal),
+      this.#confirmed.hasLostAny(store, renewal.now),
+    ])
+    this.#lossCheck = { at: now + LOSS_CHECK_INTERVAL_MS, failures }
+    if (hasLost) this.#rewound()
+    return renewed
+  }
+
+  #rewound(): void {
+    this.#confirmed.clear()
+    this.#monitor.rewound()
+    this.#deps.onRewound()
+  }
+
+  #lock(batch: Omit<LockBatch, 'process' | 'now'>): Promise<LockAnswer[]> {
+    const sender = { process: this.#deps.process.id, now: Math.floor(this.#deps.clock.wall()) }
+    return this.#watched(undefined, store => store.processes.lock({ ...batch, ...sender }))
   }
 
   async #info(): Promise<StoreInfo> {
@@ -186,15 +223,13 @@ export class StoreService {
     this.#isInUse = true
     const result = await this.#watched(batch.writer, store => store.exchange(batch))
     if (result.kind === 'applied') this.#count(batch, result, clock.now() - startedAt)
+    if (result.kind === 'applied' && result.recorded) this.#confirmed.add(batch)
     if (result.kind === 'applied' && batch.isAside) this.#reportBlocked(batch, result)
     if (result.kind === 'slow' || (result.kind === 'rejected' && result.isDamage)) {
       this.#totals.failures++
       this.#monitor.delayed(result.reason)
     }
-    if (result.kind === 'rewound') {
-      this.#monitor.rewound()
-      this.#deps.onRewound()
-    }
+    if (result.kind === 'rewound') this.#rewound()
     return result
   }
 

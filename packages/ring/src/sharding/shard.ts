@@ -35,7 +35,7 @@ import {
 } from '@troupe/actors/hosting'
 import { carriedKeys, chooseDrainTarget, closing, FLUSH, handOver, isEnding, isWorking } from '@troupe/actors/internal'
 import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from '@troupe/actors/internal'
-import { sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
+import { singletonStanding, sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
 import type { FetchOutcome } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
@@ -74,7 +74,7 @@ interface State extends ShardKeys, Colocation, SingletonStart {
   maker: Ref<ShardCoordinator> | undefined
   /**
    * For a persistent group: the timer of `sweep`. It runs only while there are actors to passivate, or a singleton to
-   * start, so that simulated months cost no steps.
+   * start or to keep the lock of, so that simulated months cost no steps.
    */
   sweepTimer?: Timer | undefined
   /** The `idle` of this node, once it has differed from the shard's own; and its timer, unless `sweepTimer` serves. */
@@ -302,8 +302,16 @@ function sweep(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): void | Pr
 }
 async function startSingleton(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { live } = ctx.state
-  if (live.has(SINGLETON_KEY)) return pauseSweeps(ctx)
-  if (!(await isPublished(ctx, settings.group))) return
+  const asked = singletonStanding(ctx, settings.group)
+  if (asked === undefined && live.has(SINGLETON_KEY)) return pauseSweeps(ctx)
+  const standing = asked === undefined ? 'first' : await asked
+  // the shard's watch reports the end of the actor
+  if (standing === 'lost')
+    live
+      .get(SINGLETON_KEY)
+      ?.child.stop()
+      .catch(() => {})
+  if (standing !== 'first' || live.has(SINGLETON_KEY) || !(await isPublished(ctx, settings.group))) return
   if (!live.has(SINGLETON_KEY)) spawnActor(ctx, inner, settings, SINGLETON_KEY)
 }
 

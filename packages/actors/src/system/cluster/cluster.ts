@@ -56,8 +56,8 @@ export interface Health {
   readonly replicas?: ReplicaHealth
   /**
    * With `node: 'auto'`: since when, in ms since 1970, the store has not confirmed that this node is a member. Absent
-   * unless that is 5 s ago. A new node that reaches the store but no member may then start a second cluster, and reads
-   * here may be old. Alert on it.
+   * unless that is 5 s ago. A new node that reaches the store but no member may then start a second cluster, whose
+   * actors run beside those here. Alert on it.
    */
   readonly unconfirmedSince?: number
   /**
@@ -103,7 +103,7 @@ export interface HubHandle {
 export type StartHub = (events: { news(update: HubNotification): void; failed(error: Error): void }) => HubHandle
 
 const UNCONFIRMED =
-  'the store cannot confirm that this node is still a member. If a new node reaches the store but no member, it starts a second cluster, and reads here may be old'
+  'the store cannot confirm that this node is still a member. If a new node reaches the store but no member, it starts a second cluster, whose actors run beside those here'
 
 export class Cluster implements ClusterMember {
   /** Called with the id of each member that the cluster has given up on. */

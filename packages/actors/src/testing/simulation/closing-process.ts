@@ -33,7 +33,7 @@ export function closingProcess(world: World, member: SimMember | undefined): Clo
     },
     async disconnect() {
       await member?.announceLeft()
-      if (usesStore()) await world.store.close()
+      if (world.store.health !== undefined) await world.store.close()
     },
     release: () => member?.exit(),
   }

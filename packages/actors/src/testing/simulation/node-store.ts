@@ -29,6 +29,8 @@ export class SimNodeStore implements StoreUser {
   readonly #world: World
   readonly #database: SimDatabase
   readonly #connections = new Map<SimThread, StoreConnection>()
+  /** The latest notice of a rewind to each thread. */
+  readonly #notices = new Map<SimThread, Promise<void>>()
   #service: StoreService | undefined
 
   constructor(world: World, database: SimDatabase) {
@@ -115,6 +117,8 @@ export class SimNodeStore implements StoreUser {
       return await (this.#service ??= this.#startService()).call(name, args)
     } finally {
       await this.#travel(thread)
+      // A real port keeps the order, so no answer overtakes the notice of a rewind.
+      if (this.#notices.has(thread)) await this.#notices.get(thread)
     }
   }
 
@@ -147,7 +151,10 @@ export class SimNodeStore implements StoreUser {
       },
       onRewound: () => {
         for (const [thread, connection] of this.#connections)
-          void this.#travel(thread).then(() => connection.onRewound())
+          this.#notices.set(
+            thread,
+            this.#travel(thread).then(() => connection.onRewound()),
+          )
       },
     })
   }

@@ -103,7 +103,7 @@ export class SimDatabase extends MemoryStore {
   override async exchange(batch: StoreBatch): Promise<BatchResult> {
     this.changed()
     const writer = this.#writers.get(batch.writer)!
-    const isNew = batch.number > writer.lastCounted && batch.operations.some(({ kind }) => kind === 'commit')
+    const isNew = batch.operations.some(({ kind }) => kind === 'commit') && batch.number > writer.lastCounted
     if (!isNew) return await super.exchange(batch)
     writer.lastCounted = batch.number
     const due = this.#crashesDue(writer.user)

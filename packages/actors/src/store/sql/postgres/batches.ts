@@ -83,6 +83,7 @@ export class PostgresBatches {
     this.#checkRoomFor(batch)
     try {
       if (batch.follows?.length && (await this.#lacksFollowed(batch))) return await this.#rewound()
+      if (batch.operations.length === 0 && batch.after === 0) return { kind: 'applied', answers: [], recorded: false }
       // the procedures of format 1 do not wait for a standby after a read, and only those of format 3 check a node
       const isPlain =
         (session.isFormat1 && session.mayHaveStandby) || (batch.sender !== undefined && !session.hasFormat3)

@@ -1,0 +1,20 @@
+// Asks the store whether this process is the one to start a singleton, among those that share the store without a cluster.
+//
+// Invariant: it creates no store in a `dataDir`, and keeps its caller waiting only briefly.
+import { withTimeout } from '../core/timeout.ts'
+import { exists } from '../disk/copied-files.ts'
+import type { SingletonStanding } from '../store/singleton-locks.ts'
+import { receiver, type Sends } from './host.ts'
+
+const ANSWER_TIMEOUT_MS = 500
+
+/** Returns undefined if no other process can have this one's store. Otherwise call it every second. */
+export function singletonStanding(by: Sends, name: string): Promise<SingletonStanding | undefined> | undefined {
+  const { core } = receiver(by)
+  const { store, node } = core.platform
+  if (store === undefined || store.isExclusive === true) return undefined
+  if (store.isInDataDir && (node !== undefined || !exists(store.file!))) return undefined
+  // The store's health reports a failure.
+  const answer = store.call('singleton', [name]).catch(() => undefined) as Promise<SingletonStanding | undefined>
+  return withTimeout(core, ANSWER_TIMEOUT_MS, answer)
+}

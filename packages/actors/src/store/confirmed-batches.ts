@@ -1,0 +1,27 @@
+// Remembers the batches that the store has confirmed to one node, so that the node notices their loss without a write.
+//
+// Invariant: a node that holds a lost state has lost a batch of its own too, as it has claimed or written that key.
+import type { StateStore, StoreBatch } from './contract.ts'
+import { MAX_WRITER_IDLE_MS } from './writers.ts'
+
+export class ConfirmedBatches {
+  /** The latest one of each writer. */
+  readonly #latest = new Map<string, Pick<StoreBatch, 'number' | 'now'>>()
+
+  add({ writer, number, now }: StoreBatch): void {
+    this.#latest.set(writer, { number, now })
+  }
+  clear(): void {
+    this.#latest.clear()
+  }
+
+  /** Resolves with true if the store lacks one of them. It sends an empty batch, which is not recorded. */
+  async hasLostAny(store: StateStore, now: number): Promise<boolean> {
+    // The store forgets idle writers.
+    for (const [writer, batch] of this.#latest) if (now - batch.now > MAX_WRITER_IDLE_MS) this.#latest.delete(writer)
+    if (this.#latest.size === 0) return false
+    const follows = Array.from(this.#latest, ([writer, { number }]) => [writer, number] as const)
+    const { kind } = await store.exchange({ writer: 'check', number: 1, after: 0, follows, now, operations: [] })
+    return kind === 'rewound'
+  }
+}

@@ -1,0 +1,54 @@
+// Decides which of the processes that share a store starts a singleton without a call: the first in the queue of its lock.
+//
+// Invariants:
+// - A lone process needs no lock. It takes its places before its row lets a newcomer in (presence.ts).
+// - A place does not expire, so an outage changes nothing. It ends with its process, or when nobody asks about it any more.
+import type { PresenceView } from './presence.ts'
+import { type LockAnswer, type LockRequest, PIN_MS } from './process-tables.ts'
+
+/** The names of singletons are the keys of this group in the table of locks. */
+const GROUP = '~singleton'
+
+/** `lost` is the one answer after another process has taken this one for dead, and has got the lock. */
+export type SingletonStanding = 'first' | 'behind' | 'lost'
+
+export class SingletonLocks {
+  readonly #places = new Map<string, { askedAt: number; standing: SingletonStanding }>()
+  readonly #firstView = Promise.withResolvers<void>()
+  #isAlone = false
+
+  /** A singleton's shard calls this every second, also while its actor runs. */
+  async standingOf(name: string, now: number): Promise<SingletonStanding> {
+    const place = this.#places.get(name) ?? { askedAt: now, standing: 'behind' }
+    this.#places.set(name, place)
+    place.askedAt = now
+    await this.#firstView.promise
+    if (this.#isAlone) return (place.standing = 'first')
+    const { standing } = place
+    if (standing === 'lost') place.standing = 'behind'
+    return standing
+  }
+
+  /** Call it with each new view. */
+  async update(
+    mode: PresenceView['mode'],
+    now: number,
+    lock: (requests: LockRequest[]) => Promise<LockAnswer[]>,
+  ): Promise<void> {
+    this.#isAlone = mode === 'alone'
+    this.#firstView.resolve()
+    if (mode !== 'shared' || this.#places.size === 0) return
+    const requests = Array.from(this.#places, ([key, { askedAt }]): LockRequest => ({
+      group: GROUP,
+      key,
+      action: now - askedAt < PIN_MS ? 'lock' : 'unlock',
+    }))
+    for (const [at, { isHeld }] of (await lock(requests)).entries()) {
+      const { key, action } = requests[at]!
+      const place = this.#places.get(key)!
+      if (action === 'unlock') this.#places.delete(key)
+      else if (isHeld) place.standing = 'first'
+      else if (place.standing === 'first') place.standing = 'lost'
+    }
+  }
+}
