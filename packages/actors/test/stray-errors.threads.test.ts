@@ -17,6 +17,13 @@ test('exceptions in callbacks are events, of which a flood is counted, and the t
   expect([await ref.ask.add(), on.events.fault, on.events.threadLost]).toEqual([2, [], []])
 })
 
+test('an exception in Troupe’s own work ends the thread', async () => {
+  const on = await stage({ threads: 1 })
+  ;(await on.system.spawn(villain, undefined, { on: thread(1) })).tell.breakTimers()
+  expect(String((await on.until('threadLost')).error)).toContain('JSON')
+  expect(on.events.unhandledRejection).toEqual([])
+})
+
 test('a blocked thread is in health() until it goes on, and gets no new actors meanwhile', async () => {
   const on = await stage({ threads: 2, blockedAfter: 200 })
   const { system } = on
