@@ -71,8 +71,9 @@ export interface AskOptions {
   caller?: Identity | undefined
   /**
    * Makes a persistent or replicated actor run the call once. For 7 days, or 5 minutes if it is replicated, a call of
-   * the same handler with this key gets the first answer. If its arguments differ, a warning is logged. `with` throws
-   * InvalidCall if the actor's host takes no keys.
+   * the same handler with this key gets the first answer. With other arguments, an ask is refused with
+   * `idempotency-key-reused`, and a tell is dropped with a warning. `with` throws InvalidCall
+   * if the actor's host takes no keys.
    * @default none
    */
   idempotencyKey?: string | undefined
