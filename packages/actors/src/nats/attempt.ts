@@ -5,9 +5,10 @@
 //   one its state.
 // - An event is tried again only on the state that it had met before, or if its handler is idempotent.
 import { inside } from '../api/wrapper.ts'
-import { type BehaviorValue, plainOf } from '../core/behaviors/definition.ts'
+import { shapeOf, withShape } from '../core/actors/state-shape.ts'
+import { type BehaviorValue, plainOf, stateOf } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
-import { messageOf } from '../core/errors.ts'
+import { messageOf, NotSendable, relocated } from '../core/errors.ts'
 import { scopeOwner } from '../core/turns/scope-owner.ts'
 import { isPromise } from '../core/turns/turn.ts'
 import { toRefusal } from '../core/values/declared-refusals.ts'
@@ -37,7 +38,9 @@ export class Attempt {
     const ctx = this.#ctx
     const event = unseal(ctx as unknown as Sends, { bytes })
     this.#isDecoded = true
-    const result = this.#inner.handlers[this.#handler]!(inside(ctx), event)
+    const handle = (): unknown => this.#inner.handlers[this.#handler]!(inside(ctx), event)
+    const transactions = ctx[scopeOwner]().extra?.transactions
+    const result = transactions === undefined ? handle() : transactions.validated(handle)
     this.#hasAwaited = isPromise(result)
     return result
   }
@@ -69,16 +72,21 @@ export class Attempt {
   /** Returns a function that puts the copy in place of the state, or throws why it cannot. */
   #copyState(): () => void {
     const [inner, ctx, cell] = [this.#inner, inside(this.#ctx), this.#ctx[scopeOwner]()]
+    const copy = <T>(value: T): T => cell.core.copyFor(value, cell) as T
+    const newState = (): unknown => stateOf(inner, copy, copy(cell.init), undefined)
     try {
-      const plain = cell.core.copyFor(plainOf(inner, ctx.state), cell, 'state')
+      const parts = [plainOf(inner, ctx.state), shapeOf(inner, ctx.state, newState)] as const
+      const [plain, shape] = cell.core.copyFor(parts, cell) as typeof parts
       return () => {
         if (this.#hasAwaited && Object.values(inner.options ?? {}).some(rules => rules?.interleave && !rules.readonly))
           throw new Error('an interleaving handler may have changed it meanwhile')
-        ctx.state = inner.restore === undefined ? plain : inner.restore(plain)
+        ctx.state = withShape(shape, () => (inner.restore === undefined ? plain : inner.restore(plain)), newState)
       }
     } catch (error) {
       return () => {
-        throw error
+        throw error instanceof NotSendable
+          ? relocated(error, error.path.replace(/^\[0\]/, ''), { root: 'state' })
+          : error
       }
     }
   }

@@ -134,7 +134,12 @@ export class Activation implements ActorTransactions, CommitOwner {
   }
   /** Runs the user's code, so that all work that it starts belongs to the transaction. */
   follow(transaction: Transaction, run: () => unknown): unknown {
-    return this.hooks.followsWork ? runAs(this.core.platform, { transaction: transaction.origin }, run) : run()
+    const work = this.storedState.schemaCheck === undefined ? run : (): unknown => this.validated(run)
+    return this.hooks.followsWork ? runAs(this.core.platform, { transaction: transaction.origin }, work) : work()
+  }
+  validated(run: () => unknown): unknown {
+    const { schemaCheck } = this.storedState
+    return schemaCheck === undefined ? run() : schemaCheck.after(run)
   }
   /**
    * Asks the key's router to passivate it, for a heap that is filling up. A key leaves through its router, like an idle

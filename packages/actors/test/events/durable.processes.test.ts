@@ -45,11 +45,17 @@ describe.skipIf(!hasNats)('durable events', () => {
       }
       const books = behavior(import.meta, {
         name,
-        state: () => ({ booked: new Map<number, number>(), ...(name === 'uncopyable' && { format: () => '' }) }),
+        state: () => ({
+          booked: new Map<number, number>(),
+          ...(name === 'uncopyable' && { format: () => '' }),
+          get text(): string {
+            return [...this.booked].join(' ')
+          },
+        }),
         handlers: {
           book: (ctx, amount: number) =>
             name === 'awaiting' ? Promise.resolve().then(() => book(ctx, amount)) : book(ctx, amount),
-          booked: ctx => [...ctx.state.booked].join(' '),
+          booked: ctx => ctx.state.text,
         },
         options: { book: { idempotent: name === 'idempotent' } },
       })

@@ -230,22 +230,19 @@ describe('schema', () => {
       expect(await service.stateUnder(first)).toEqual({ orders: 'many' })
     }))
 
-  test.for([false, true])('fails the turn that breaks it; wrapped: %s', isWrapped => {
-    const bare = release({ orders: 0 }, { schema: z.object({ orders: z.int() }) })
+  test.for([
+    [false, false],
+    [true, false],
+    [false, true],
+    [true, true],
+  ])('fails the turn that breaks it; wrapped: %s, asynchronous: %s', ([isWrapped, isAsync]) => {
+    const orders = isAsync ? z.number().refine(async count => Number.isInteger(count)) : z.int()
+    const bare = release({ orders: 0 }, { schema: z.object({ orders }) })
     const code = isWrapped ? (counted(bare) as never) : bare
     return stored(code, { orders: 1 }, async service => {
       const ann = service.group.at('ann').ask
       await expect(ann.put({ orders: 0.5 })).rejects.toThrow(/does not fit its schema \(state\.orders: /)
       expect([await ann.get(), await service.stateUnder(code)]).toEqual([{ orders: 1 }, { orders: 1 }])
-    })
-  })
-
-  test('reports the turn that breaks it, once, if it is asynchronous', () => {
-    const schema = z.object({ orders: z.number().refine(async count => count >= 0) })
-    return stored(release({ orders: 0 }, { schema }), { orders: 1 }, async service => {
-      for (const orders of [-1, -2]) await service.group.at('ann').ask.put({ orders })
-      await service.sim.sleep(100)
-      expect(service.warnings).toEqual([expect.stringMatching(/ann does not fit its schema \(state\.orders: /)])
     })
   })
 

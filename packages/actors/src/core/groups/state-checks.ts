@@ -79,11 +79,10 @@ export class StateChecks {
   }
 
   /** Returns a readonly handler that also reports if it changes the state, unless the system checks none. */
-  readonlyHandler(outer: BehaviorValue, name: string, handler: Handler): Handler {
+  readonlyHandler(behavior: BehaviorValue, name: string, handler: Handler): Handler {
     const mode = this.#core.limits.readonlyChecks
-    const behavior = outer[persistence] === undefined ? outer : outer[persistence].usersBehavior()
-    // A pool's router has the rules of its workers' handlers, and a state of its own.
-    if (mode === undefined || behavior === undefined || isDispatcher(outer)) return handler
+    // A pool's router has the rules of its workers' handlers, and a state of its own. A persistent actor checks itself.
+    if (mode === undefined || behavior[persistence] !== undefined || isDispatcher(behavior)) return handler
     // While the handler awaits, an interleaving one may rightly change the state. Those that hosts add do not.
     const isAlone = !Object.entries(behavior.options ?? {}).some(
       ([other, rules]) => rules?.interleave && other[0] !== '~',

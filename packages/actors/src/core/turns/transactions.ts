@@ -30,6 +30,8 @@ export interface ActorTransactions extends TransactionGate {
   takeBackEndedTurn(): void
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */
   savepoint(): () => void
+  /** Returns or throws as `run` does, once an asynchronous schema has judged the state for the next commit. */
+  validated(run: () => unknown): unknown
   /**
    * Makes an emitted event part of the transaction. Subscribers get it after the commit. Throws if a durable event
    * cannot be stored.

@@ -34,7 +34,8 @@ import type { Changes } from '../changes.ts'
 import { NotStored } from '../errors.ts'
 import type { Indexer } from '../indexes/indexer.ts'
 import { ComputedNames } from './computed-names.ts'
-import { applySchema, describeIssues, misfitOf } from './state-schema.ts'
+import { SchemaCheck } from './schema-check.ts'
+import { applySchema, describeIssues } from './state-schema.ts'
 import { StateTemplate } from './state-template.ts'
 
 /** Returns the columns that are stored beside a state. The version is that of the behavior by default. */
@@ -57,8 +58,7 @@ export class StoredState {
   readonly #describe: Describe | undefined
   readonly #indexer: Indexer | undefined
   readonly #schema: Schema | undefined
-  /** True if an asynchronous schema has rejected the latest state that it has answered for. */
-  #isMisfit = false
+  readonly schemaCheck: SchemaCheck | undefined
   /** Undefined if the state is not the user's. */
   #template: StateTemplate | undefined = undefined
   #text: JsonText = ''
@@ -81,6 +81,7 @@ export class StoredState {
     this.#refs = owner.refs
     this.#describe = describe
     this.#schema = innermostOf(owner.behavior).behavior.schema as Schema | undefined
+    this.schemaCheck = this.#schema && new SchemaCheck(this.#schema, innermostOf(owner.behavior).path, owner, this)
   }
 
   /**
@@ -271,6 +272,11 @@ export class StoredState {
     return encode(plain, this.#refs, 'state')
   }
 
+  /** Returns the text of the state in memory if a transaction has changed it, and it can be stored. */
+  changedText(): JsonText | undefined {
+    const text = this.currentText()
+    return text === this.#text ? undefined : text
+  }
   get chars(): number {
     return this.#text.length
   }
@@ -306,7 +312,7 @@ export class StoredState {
     const version = columns?.version ?? this.#behavior.version
     const isOutdated = this.#version === undefined ? changes.needsState : this.#version !== version
     if (text === this.#text && !isOutdated && !this.isMigrated) return
-    if (this.#schema !== undefined) this.#refuseMisfit(this.#schema, text)
+    this.schemaCheck?.refuseMisfit(text)
     const index = this.#indexer && this.#indexed(this.#indexer)
     this.#absent?.save(plain, changes)
     this.isMigrated = false
@@ -318,21 +324,6 @@ export class StoredState {
     }
     this.#text = text
     this.#version = version
-  }
-  /** Throws for a state that the next wake would refuse. An asynchronous schema answers too late for that, so it is logged. */
-  #refuseMisfit(schema: Schema, text: JsonText): void {
-    const { id, cell, thread } = this.#owner
-    const problem = (reasons: string): string => `the new state of ${id} does not fit its schema (${reasons})`
-    const misfit = misfitOf(schema, valueAt(decode(text, this.#refs), innermostOf(this.#behavior).path))
-    if (typeof misfit === 'string')
-      throw new InvalidCall(`${problem(misfit)}, so the turn is rolled back`, { actor: id })
-    void misfit?.then(reasons => {
-      const advice =
-        'It is stored, as the schema is asynchronous, and the key will not wake with it: correct it now, or let the schema accept it'
-      if (reasons !== undefined && !this.#isMisfit)
-        thread.core.log(cell!, 'error', `${problem(reasons)}. ${advice}`, undefined)
-      this.#isMisfit = reasons !== undefined
-    })
   }
   /**
    * Throws if this transaction has made the index fail. A stored state that fails it already must not lock its key, nor

@@ -1,0 +1,72 @@
+// Keeps a turn from storing a state that its schema rejects, as the key would not wake with it.
+//
+// Invariant: a commit is synchronous, so a turn waits for the verdict of an asynchronous schema before it ends.
+import type { Schema } from '../../api/takes.ts'
+import { InvalidCall } from '../../core/errors.ts'
+import { isPromise } from '../../core/turns/turn.ts'
+import { type FieldPath, valueAt } from '../../core/values/fields.ts'
+import type { JsonText } from '../../store/contract.ts'
+import { decode, encode } from '../../store/values.ts'
+import { misfitOf } from './state-schema.ts'
+import type { StateOwner, StoredState } from './stored-state.ts'
+
+export class SchemaCheck {
+  readonly #schema: Schema
+  /** The path to the schema's part of the state, inside all wrappers. */
+  readonly #path: FieldPath
+  readonly #owner: StateOwner
+  readonly #state: StoredState
+  /** The latest part that was validated, and why it does not fit. */
+  #verdict: { readonly part: JsonText; readonly misfit: string | undefined } | undefined = undefined
+
+  constructor(schema: Schema, path: FieldPath, owner: StateOwner, state: StoredState) {
+    this.#schema = schema
+    this.#path = path
+    this.#owner = owner
+    this.#state = state
+  }
+
+  /** Returns or throws as `run` does, once the schema has judged the state that it leaves. */
+  after(run: () => unknown): unknown {
+    const judged = (end: () => unknown): unknown => {
+      const text = this.#state.changedText()
+      const judging = text === undefined ? undefined : this.#judge(text)
+      return judging === undefined ? end() : judging.then(end)
+    }
+    const rethrow = (error: unknown): unknown =>
+      judged(() => {
+        throw error
+      })
+    let result: unknown
+    try {
+      result = run()
+    } catch (error) {
+      return rethrow(error)
+    }
+    return isPromise(result)
+      ? Promise.resolve(result).then(value => judged(() => value), rethrow)
+      : judged(() => result)
+  }
+
+  /** Throws InvalidCall. Nothing has waited for the verdict on a change outside a turn, so that may only be logged. */
+  refuseMisfit(text: JsonText): void {
+    const { id, cell, thread } = this.#owner
+    const problem = (): string | undefined =>
+      this.#verdict!.misfit && `the new state of ${id} does not fit its schema (${this.#verdict!.misfit})`
+    const judging = this.#judge(text)
+    if (judging === undefined && problem() !== undefined)
+      throw new InvalidCall(`${problem()}, so the turn is rolled back`, { actor: id })
+    const advice = 'It was changed outside a turn, so it is stored, and the key will not wake with it'
+    void judging?.then(() => problem() && thread.core.log(cell!, 'error', `${problem()}. ${advice}`, undefined))
+  }
+
+  /** Sets the verdict, or returns a promise of that. */
+  #judge(text: JsonText): Promise<void> | undefined {
+    const { refs } = this.#owner
+    const part = this.#path.length === 0 ? text : encode(valueAt(decode(text, refs), this.#path), refs)
+    if (part === this.#verdict?.part) return undefined
+    const note = (misfit: string | undefined): undefined => void (this.#verdict = { part, misfit })
+    const misfit = misfitOf(this.#schema, decode(part, refs))
+    return misfit instanceof Promise ? misfit.then(note) : note(misfit)
+  }
+}
