@@ -30,7 +30,7 @@ const caller = behavior(import.meta, {
 })
 
 /** Runs `prepare` and closes. Gives the ms that the close took, and what was logged or reported. */
-function close(seed: number, prepare: () => Promise<unknown>): Promise<{ ms: number; events: string[] }> {
+function close(seed: number, prepare: () => Promise<unknown>, drain = true): Promise<{ ms: number; events: string[] }> {
   const run = async (made: Simulation): Promise<{ ms: number; events: string[] }> => {
     sim = made
     const events: string[] = []
@@ -39,7 +39,7 @@ function close(seed: number, prepare: () => Promise<unknown>): Promise<{ ms: num
     sim.on('deadLetter', ({ method }) => void events.push(`dead letter: ${method}`))
     await prepare()
     const began = sim.now()
-    await sim.close()
+    await sim.close({ drain })
     return { ms: sim.now() - began, events }
   }
   return simulate(seed, run, { threads: 2, latency: 2 })
@@ -63,11 +63,15 @@ test('while a replicated key is being opened', async () => {
 test.each(HOSTS)('a turn calls an actor that has stopped: %s', async host => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     for (const by of ['ask', 'tell'] as const) {
-      const { ms, events } = await close(seed, async () => {
-        const to = await open(sim, host, { name: 'subject', durable: false })
-        ;(await sim.spawn(caller)).tell.callLate(to, by)
-        await sim.sleep(20)
-      })
+      const { ms, events } = await close(
+        seed,
+        async () => {
+          const to = await open(sim, host, { name: 'subject', durable: false })
+          ;(await sim.spawn(caller)).tell.callLate(to, by)
+          await sim.sleep(20)
+        },
+        false,
+      )
       expect(ms, `seed ${seed}, ${by}`).toBeLessThan(PROMPT_MS)
       if (by === 'tell') expect(events, `seed ${seed}`).toEqual(['dead letter: log'])
     }

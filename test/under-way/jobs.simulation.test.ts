@@ -39,6 +39,7 @@ const consumer = behavior(import.meta, {
 type Way = (sim: Simulation) => Promise<unknown>
 const sigterm: Way = sim => sim.leaveOnSignal(OPTIONS).then(() => sim.sigterm())
 const WAYS: Record<string, Way> = {
+  'close()': sim => sim.close(),
   'leave()': sim => sim.leave(OPTIONS),
   SIGTERM: sigterm,
   'close() after SIGTERM': async sim => {
@@ -85,8 +86,10 @@ describe.each(Object.entries(PLACES))('in %s', (_, place) => {
   })
   test('leave() without time logs nothing about an idle goroutine', () =>
     place(async sim => expect((await endDuring(sim, [], () => sim.leave({ deadline: 0 }))).logs).toEqual([])))
-  test('close() does not wait for a job', () =>
-    place(async sim => expect((await endDuring(sim, [HOUR_MS], () => sim.close())).ms).toBeLessThan(500)))
+  test('close({ drain: false }) does not wait for a job', () =>
+    place(async sim =>
+      expect((await endDuring(sim, [HOUR_MS], () => sim.close({ drain: false }))).ms).toBeLessThan(500),
+    ))
 })
 
 const shielded = goroutine(import.meta, 'shielded', async (ctx: GoContext, book: Ref<typeof ledger>, ms: number) => {

@@ -374,7 +374,7 @@ describe('a child that cannot start', () => {
       await run().ask.start('absent')
       await sleep(60_000)
       await run('b').ask.start('late')
-      await sim.close()
+      await sim.close({ drain: false })
       expect(logs.filter(line => line.includes('waits for the group'))).toEqual([expect.stringContaining("'absent'")])
     }))
 })

@@ -262,7 +262,7 @@ describe.each([0, 2])('over files, on %i threads', threads => {
   beforeAll(async () => void (folder = await mkdtemp(join(tmpdir(), 'replay-'))))
   afterAll(() => rm(folder, { recursive: true }))
   beforeEach(async () => void (system = await createSystem({ threads })))
-  afterEach(() => system.close())
+  afterEach(() => system.close({ drain: false }))
 
   /** So many flights, and a rest. */
   async function csv(count: number, rest = ''): Promise<string> {

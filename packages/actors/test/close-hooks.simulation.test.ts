@@ -67,7 +67,7 @@ test('at the deadline it names exactly those that it cuts off', () =>
   run(async () => {
     const all = await many(100, () => sim.spawn(customer, 1_000))
     const began = sim.now()
-    const { actors, unnamed, code, message } = await cutOff(sim.close({ deadline: 20_000 }))
+    const { actors, unnamed, code, message } = await cutOff(sim.close({ deadline: 20_500 }))
     expect(sim.now() - began).toBeLessThan(22_000)
     expect([...saved, ...actors.map(({ actor }) => actor)].sort()).toEqual(all.map(({ id }) => id).sort())
     expect(actors[0]).toMatchObject({ behavior: 'customer', key: undefined, why: 'running' })
@@ -168,13 +168,13 @@ test('a hook that throws is a fault, and keeps no other from running', () =>
     expect([faults, saved.length]).toEqual([['stopping'], 1])
   }))
 
-test('it does not wait for what was in a mailbox before', () =>
+test('with drain: false it does not wait for what was in a mailbox before', () =>
   run(async () => {
     const [to] = [await sim.spawn(ledger), await sim.spawn(customer, 10)]
     let dead = 0
     sim.on('deadLetter', ({ count }) => void (dead += count))
     for (let n = 0; n < 1_000; n++) to.tell.save('backlog')
-    await sim.close()
+    await sim.close({ drain: false })
     expect(dead).toBeGreaterThan(900)
     expect(dead + saved.length).toBe(1_001)
   }))

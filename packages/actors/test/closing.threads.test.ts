@@ -28,7 +28,7 @@ describe.each(placements)('$name', ({ threads }) => {
       log => log.length === 1,
     )
     await opener.ask.releaseAtEnd(ref.id)
-    const closed = system.close()
+    const closed = system.close({ drain: false })
     expect(await holding).toBe('x') // the turn ended by itself, and its reply came
     await closed
   })
@@ -67,7 +67,7 @@ describe.each(placements)('$name', ({ threads }) => {
       count => count === 1,
     )
     await opener.ask.releaseAtEnd(holder.id)
-    await system.close()
+    await system.close({ drain: false })
     await holding
     for (const error of await Promise.all(waiting)) {
       expect(error).toBeInstanceOf(TroupeError)

@@ -7,7 +7,7 @@ import { cruncher, foreman, link } from './fixtures/eager.ts'
 import { clerk, customer } from './fixtures/pools.ts'
 
 const system = await createSystem({ threads: 2, balance: { every: 1e9 }, askDeadline: 60_000 })
-afterAll(() => system.close())
+afterAll(() => system.close({ drain: false }))
 
 const TIMEOUT_MS = 60_000
 const distinct = (values: readonly unknown[]): number => new Set(values).size

@@ -261,7 +261,7 @@ onBoth((the, threads) => {
     expect(await thrown(ref.ready())).toBeInstanceOf(ActorStopped)
   })
 
-  test('stop ends the actor after its current turn; what waits becomes dead letters and failed asks', async () => {
+  test('stop({ drain: false }) ends the actor after its current turn; what waits becomes dead letters and failed asks', async () => {
     const each = the()
     const ref = await each.system.spawn(gated, undefined, { on: thread(threads) })
     const opener = await each.system.spawn(gated, undefined, { on: thread(threads) })
@@ -269,7 +269,7 @@ onBoth((the, threads) => {
     await expect.poll(() => ref.ask.log()).toContain('+current')
     const waiting = thrown(ref.ask.note('waiting'))
     ref.tell.note('told')
-    const stopped = ref.stop()
+    const stopped = ref.stop({ drain: false })
     await opener.ask.releaseOther(ref.id) // no message reaches the actor any more
     expect(await current).toBe('current')
     const error = await waiting
@@ -280,12 +280,12 @@ onBoth((the, threads) => {
     await each.until('deadLetter', ({ to, method }) => to === ref.id && method === 'note')
   })
 
-  test('stop({ drain: true }) ends it after its mailbox', async () => {
+  test('stop ends it after its mailbox', async () => {
     const { system } = the()
     const [ref, keeper] = [await system.spawn(asker), await system.spawn(asker)]
     for (let i = 0; i < 50; i++) ref.tell.tell(keeper, 'note', [i])
     const reply = ref.ask.notes()
-    await ref.stop({ drain: true })
+    await ref.stop()
     expect(await reply).toEqual([])
     const notes = await eventually(
       () => keeper.ask.notes(),

@@ -206,7 +206,7 @@ export class Cluster implements AsyncDisposable {
     const closed = this.#system?.then(system => {
       // the actors' last calls fail, as the other nodes are gone
       system.on('fault', () => {})
-      return system.close({ deadline: CLOSE_TIMEOUT_MS })
+      return system.close({ deadline: CLOSE_TIMEOUT_MS, drain: false })
     })
     await Promise.allSettled([this.#processes.stopAll('kill'), closed])
   }

@@ -74,7 +74,7 @@ const places: Place[] = [
 beforeAll(async () => {
   real = new Ground(await createSystem({ threads }))
 })
-afterAll(() => real.system.close())
+afterAll(() => real.system.close({ drain: false }))
 
 describe.each(places)('$name', ({ name, run }) => {
   const seeds = name === 'in a simulation' ? [1, 2, 3, 4, 5] : [0]

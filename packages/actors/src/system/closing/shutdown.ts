@@ -66,7 +66,7 @@ export class Shutdown {
   cluster: ClusterMember | undefined
   /** Set once the process ends for another reason than a call of the program. */
   cause: 'signal' | 'idle' | undefined
-  /** True if a leave or a signal has cut a job, a shield or a step. */
+  /** True if the shutdown has cut a job, a shield or a step. */
   hasCutWork = false
   readonly #core: HostingThread
   readonly #process: ClosingProcess
