@@ -27,7 +27,7 @@ function warningsOf(
   const play = async (sim: Simulation): Promise<string[]> => {
     const warnings: string[] = []
     sim.on('log', ({ text }) => warnings.push(text))
-    await run((what, init) => sim.spawn(what as any, init as never))
+    await run((what, init) => sim.spawn(what as any, init))
     await sim.sleep(100)
     return warnings
   }
