@@ -42,7 +42,7 @@ const OF_ACTORS: Record<string, Ending> = {
     const ref = await sim.spawn(handling)
     await ref.ask.pipe(plan)
     await sim.sleep(500)
-    await ref.stop()
+    await ref.stop({ drain: false })
   },
   restart: async (sim, plan) => (await sim.spawn(handling)).tell.fail(plan),
   'turn timeout': async (sim, plan) => (await sim.spawn(handling)).tell.limited(plan),

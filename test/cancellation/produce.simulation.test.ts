@@ -50,7 +50,7 @@ describe.for([{}, { capacity: 4 }, { on: node('b', 0), capacity: 4 }, { on: node
 
     const home = options.on?.node ?? 'b'
     test.for<[string, (stage: Stage) => unknown]>([
-      ['a stop', ({ ref }) => ref.stop()],
+      ['a stop', ({ ref }) => ref.stop({ drain: false })],
       ['a restart', ({ ref }) => ref.tell.crash()],
       ['a leave', ({ cluster }) => cluster.leave(home, { deadline: 2_000 })],
       ['a close', ({ cluster }) => cluster.system(home).close()],

@@ -220,7 +220,7 @@ describe.for(['stays', 'stops', 'moves'])(
       staged(async sim => {
         const ref = await sim.spawn(prefetcher, undefined, { on: thread(0) })
         await expect(ref.with({ deadline: 200 }).ask.prefetch(failsAfterMs)).rejects.toThrow(/no reply/)
-        if (how === 'stops') await ref.stop()
+        if (how === 'stops') await ref.stop({ drain: false })
         if (how === 'moves') await ref.move(node('b'))
         await sim.sleep(3_000)
         expect(notes).toEqual([])
@@ -236,7 +236,7 @@ test.for(['stays', 'stops', 'moves'])('an ask that shares cancelled piped work f
     const shared = ref.with({ deadline: 60_000 }).ask.share()
     const failure = shared.then(() => 'no failure', String)
     await Promise.allSettled([first, sim.sleep(1_100)])
-    if (how === 'stops') await ref.stop()
+    if (how === 'stops') await ref.stop({ drain: false })
     if (how === 'moves') await ref.move(node('b'))
     expect(await msOf(sim, failure)).toBeLessThan(1_000)
     expect(await failure).toContain("its caller's deadline has passed")

@@ -251,6 +251,6 @@ class All extends Run {
   async end(): Promise<void> {
     this.#processes.end()
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 20 })
-    await this.#system.close()
+    await this.#system.close({ drain: false })
   }
 }

@@ -158,7 +158,7 @@ class Moving extends Run {
     return { moves, refused, kills, events: this.#events, 'dead letters': this.#dead, ...total, failed }
   }
   async end(): Promise<void> {
-    await this.#system.close()
+    await this.#system.close({ drain: false })
   }
   #judgeAsks(id: string, { asked, answered, failed, wrong }: Sent): void {
     const ended = answered + Object.values(failed).reduce((sum, n) => sum + n, 0)

@@ -266,7 +266,7 @@ class Nodes extends Run {
   }
   async end(): Promise<void> {
     this.#processes.end()
-    await this.#system.close()
+    await this.#system.close({ drain: false })
   }
 }
 

@@ -200,6 +200,6 @@ class Run {
   }
   async end(): Promise<void> {
     this.#processes.end()
-    await this.#system.close()
+    await this.#system.close({ drain: false })
   }
 }

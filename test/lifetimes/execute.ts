@@ -227,7 +227,7 @@ class Execution {
     const history = this.#history
     const states = history.statesOf(actor)
     for (const state of states) history.cancel(state)
-    await this.#actors[actor]!.stop()
+    await this.#actors[actor]!.stop({ drain: false })
     for (const state of this.#keys.has(actor) ? states : history.statesOf(actor)) history.endState(state)
   }
 
@@ -279,7 +279,7 @@ class Execution {
     else {
       history.closedNodes.add(node)
       history.losses.push({ text: `${node} closes`, node, from, to: Infinity, endsActors: true })
-      await system.close()
+      await system.close({ drain: false })
     }
     history.endedNodes.set(node, this.#system.now())
   }

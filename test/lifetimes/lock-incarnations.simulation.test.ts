@@ -115,7 +115,7 @@ describe.for([{}, { owner: 'the leader' }])('a lock with the options %j', option
       const key = (await sim.spawn(sharded(leader, { shards: 1, init: { locks, options } }))).at('k')
       const first = await key.ask.lead()
       await key.ask.work()
-      await key.stop()
+      await key.stop({ drain: false })
       expect(await key.ask.lead()).toBeGreaterThan(first)
     }))
 

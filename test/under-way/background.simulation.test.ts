@@ -228,7 +228,7 @@ describe.for(Object.entries(FORMS))('a lock with %s', ([form, locked]) => {
   }
   const ENDS: Record<string, (stage: Stage, ms: number) => Promise<unknown>> = {
     'a move': afterPipe(({ ref }) => ref.with({ deadline: 1_000 }).move(node('b'))),
-    'a stop': afterPipe(({ ref }) => ref.stop()),
+    'a stop': afterPipe(({ ref }) => ref.stop({ drain: false })),
     'a restart': afterPipe(fail),
     "a turn's limit": ({ ask }, ms) => ask(inHandler(ms), 'limited', 1_000),
     async 'the stop of a goroutine'({ locks }, ms) {
@@ -240,7 +240,7 @@ describe.for(Object.entries(FORMS))('a lock with %s', ([form, locked]) => {
       const key = (await sim.spawn(sharded(subject, { shards: 1 }))).at('k')
       await key.ask.run(codes.push(piped(occupy(ms))) - 1, peer, locks)
       await sleep(100)
-      await key.stop()
+      await key.stop({ drain: false })
     },
     async 'a rollback'({ peer, locks }, ms) {
       const key = (await sim.spawn(sharded(persistent(subject), { shards: 1 }))).at('k')

@@ -121,7 +121,7 @@ const fromHandler =
   async (sim, jobs, options) => {
     const ref = await sim.spawn(host, undefined, { on: thread(2) })
     ref.tell[handler](jobs, options)
-    return () => ref.stop()
+    return () => ref.stop({ drain: false })
   }
 const STARTERS = {
   'the program': async (sim, jobs, options) => {

@@ -168,7 +168,7 @@ test.for(Object.keys(ENDLESS).flatMap(work => Object.keys(DISTURBANCES).map(how 
       await DISTURBANCES[how]!(stage, ref)
       await stage.a.sleep(1_000)
       expect([starts > 1, running, mostRunning, workNode]).toEqual([true, 1, 1, await ref.ask.node()])
-      await ref.stop()
+      await ref.stop({ drain: false })
       expect(running).toBe(0)
     }),
 )

@@ -299,7 +299,7 @@ describe('nothing is left', () => {
       const waiting = endOf(ref.ask.waitsFor(thread((seed >> 2) % 4), log))
       await log.receive()
       const before = sim.now()
-      await sim.close()
+      await sim.close({ drain: false })
       expect(sim.now() - before).toBeLessThan(1_000)
       expect(await waiting).toBe('threw ActorFault')
     }))

@@ -191,7 +191,7 @@ onBoth((the, threads) => {
       ref.tell.fail()
       await the().until('fault', ({ actor }) => actor === ref.id)
       const waiting = thrown(ref.ask.fine())
-      await ref.stop()
+      await ref.stop({ drain: false })
       expect(await waiting).toBeInstanceOf(ActorStopped)
       expect(the().of('restarted', ref)).toEqual([])
     })

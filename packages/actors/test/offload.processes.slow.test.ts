@@ -197,7 +197,7 @@ onBoth((the, threads) => {
 
     test('when the actor stops', async () => {
       const { actor, told } = await begun()
-      await actor.stop()
+      await actor.stop({ drain: false })
       expect(await told()).toEqual(['stopped'])
     })
 
@@ -235,7 +235,7 @@ onBoth((the, threads) => {
       actor.tell.beginAndForget(alive.name)
       await alive.beats
       const before = the().events.unhandledRejection.length
-      await actor.stop()
+      await actor.stop({ drain: false })
       await alive.stopped()
       expect(the().events.unhandledRejection).toHaveLength(before)
     })
@@ -247,7 +247,7 @@ onBoth((the, threads) => {
       const file = join(directory, `never-${threads}`)
       actor.tell.write(100, file, to)
       await actor.ask.ping()
-      await actor.stop()
+      await actor.stop({ drain: false })
       expect(
         await eventually(
           () => to.ask.all(),
@@ -281,7 +281,7 @@ async function filled(system: Awaited<ReturnType<typeof stage>>['system']) {
   await Promise.all(hearts.map(({ beats }) => beats))
   return {
     async stop() {
-      await holder.stop()
+      await holder.stop({ drain: false })
       await Promise.all(hearts.map(({ stopped }) => stopped()))
     },
   }

@@ -124,7 +124,7 @@ describe('in a simulation', () => {
         const actor = await sim.spawn(runner, undefined, { on: thread(seed % 3) })
         await actor.ask.begin(0, MANY, to)
         await sim.sleep(seed)
-        await actor.stop()
+        await actor.stop({ drain: false })
         await sim.sleep(ARRIVED)
         const before = called.length
         const all = await to.ask.all()

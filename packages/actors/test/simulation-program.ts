@@ -74,7 +74,7 @@ async function runAudited(
     listen(sim, audit)
     if (await main()) await rest(census)
     const { trace, steps } = { trace: sim.trace, steps: world.trace.steps }
-    await sim.close()
+    await sim.close({ drain: false })
     // what ends with the system has some promises to go through until its actor hears of it
     for (let left = 20; left > 0; left--) await Promise.resolve()
     audit.closed()

@@ -133,7 +133,7 @@ eachHost(the => {
     await waiting(locks, 'm', 1)
     const last = c!.ask.grab('m')
     await waiting(locks, 'm', 2)
-    await b!.stop()
+    await b!.stop({ drain: false })
     await waiting(locks, 'm', 1)
     await a!.stop()
     expect(await last).toBeGreaterThan(token)

@@ -14,7 +14,7 @@ const locks = await system.spawn(lockServer)
 
 type End = (ref: Ref<typeof computer>, to: number) => unknown
 const move: End = (ref, to) => ref.with({ deadline: 600 }).move(thread(to))
-const stop: End = ref => ref.stop()
+const stop: End = ref => ref.stop({ drain: false })
 const CASES: [Form, string, on: number, End][] = [
   ['using', 'a move', 1, move],
   ['using', 'a stop', 0, stop],

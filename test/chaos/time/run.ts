@@ -123,7 +123,7 @@ class Run {
   }
   async end(): Promise<void> {
     this.#processes.end()
-    await this.#system.close()
+    await this.#system.close({ drain: false })
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 20 })
   }
 }
