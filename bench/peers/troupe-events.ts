@@ -33,7 +33,7 @@ const bills = reader(billing, { bill: ordered })
 
 async function open(): Promise<System> {
   const over = nats({ servers: await natsServer() })
-  return await createSystem({ threads: 0, node: { name: 'bench', over } })
+  return await createSystem({ threads: 0, node: { name: 'bench', over, expect: 1 } })
 }
 const storing =
   (width: number): Trial =>

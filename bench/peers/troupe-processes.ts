@@ -173,7 +173,7 @@ export const byHubs = messages({ paths: false })
 function overNats(rest: Partial<NodeOptions> = {}): Trials {
   const way = async (): Promise<Partial<NodeOptions>> => {
     const { nats } = await import('@troupe/actors/nats') // other trials go without it
-    return { over: nats({ servers: await natsServer() }), ...rest, ...WITHOUT_SOCKETS }
+    return { over: nats({ servers: await natsServer() }), expect: 1, ...rest, ...WITHOUT_SOCKETS }
   }
   return {
     'process-nats-ask': async plan => {

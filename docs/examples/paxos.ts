@@ -22,7 +22,7 @@ export const seats = behavior(import.meta, {
 })
 
 const start = async (name: string) => {
-  const node = { name, cluster: `seats-${process.pid}`, join: ['a', 'b', 'c'], expect: 2, within: 60_000 }
+  const node = { name, cluster: `seats-${process.pid}`, join: ['a', 'b', 'c'], within: 60_000 }
   const system = await createSystem({ threads: 0, node })
   for (const event of ['nodeChanged', 'minority'] as const) system.on(event, () => {}) // or Troupe prints them
   return system

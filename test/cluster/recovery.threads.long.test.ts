@@ -192,7 +192,7 @@ test('old nodes that have formed a cluster again are expelled when they reach th
 test.skipIf(!hasNats)('over NATS', async () => {
   const server = await NatsServer.start()
   onTestFinished(() => server.close())
-  const { start, startAll } = deployment({ over: nats({ servers: server.url }) })
+  const { start, startAll } = deployment({ over: nats({ servers: server.url }), expect: 1 })
   const first = await startAll()
   await (await openTally(first[0])).ask.add(5)
   await closeAll(...first)

@@ -49,7 +49,7 @@ export const clerk = behavior(import.meta, {
 
 const alone = { replicas: 1 } as const
 const { servers, dataDir } = JSON.parse(process.argv[2]!) as KeyedNode
-const node = { name: 'a', cluster: 'keyed', over: nats({ servers }), within: 60_000 }
+const node = { name: 'a', cluster: 'keyed', over: nats({ servers }), expect: 1, within: 60_000 }
 const system = await createSystem({ threads: 1, dataDir, node })
 const listeners = await system.spawn(sharded(replicated(listener, alone), { shards: 4 }))
 const [out] = await Promise.all([

@@ -40,7 +40,7 @@ export async function startNode(
   { url }: { readonly url: string },
   { name = 'a', cluster = 'shop', dataDir }: NodeOptions = {},
 ): Promise<{ system: System; log: string[] }> {
-  const node = { name, cluster, over: nats({ servers: url }), within: 60_000 }
+  const node = { name, cluster, over: nats({ servers: url }), expect: 1, within: 60_000 }
   const system = await createSystem({
     threads: 0,
     askDeadline: 60_000,

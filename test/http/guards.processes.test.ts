@@ -26,7 +26,7 @@ let server: NatsServer | undefined
 let connection: NatsConnection
 beforeAll(async () => {
   server = hasNats ? await NatsServer.start() : undefined
-  const node = server && { name: 'a', cluster: 'eu', over: nats({ servers: server.url }) }
+  const node = server && { name: 'a', cluster: 'eu', over: nats({ servers: server.url }), expect: 1 }
   system = await createSystem({ threads: 0, ...(node && { node }) })
   for (const event of ['fault', 'log', 'deadLetter'] as const) system.on(event, () => {})
   if (server) connection = await connect({ servers: server.url })

@@ -122,7 +122,7 @@ test.skipIf(!hasNats)(
   async () => {
     const server = await NatsServer.start()
     onTestFinished(() => server.close())
-    const [a] = await startPair({ over: nats({ servers: server.url }), paths: false })
+    const [a] = await startPair({ over: nats({ servers: server.url }), expect: 1, paths: false })
     const inspector = connect(await dashboard(a, { actions: true, state: true }))
     await a.spawn(stock, undefined, { name: 'shelf', on: node('b') })
     const pages = watch(inspector, ['shelf'])

@@ -80,7 +80,9 @@ test.skipIf(!hasNats)('durable events commit with their turn, and a persistent r
   const server = await NatsServer.start(JETSTREAM)
   onTestFinished(() => server.close())
   const open = async () => {
-    const system = await restart({ node: { name: 'a', cluster: 'likes', over: nats({ servers: server.url }) } })
+    const system = await restart({
+      node: { name: 'a', cluster: 'likes', over: nats({ servers: server.url }), expect: 1 },
+    })
     const post = (await system.spawn(sharded(persistent(likes), { shards: 1 }))).at('42')
     return { post, reading: await system.spawn(singleton(persistent(reader(tally, { note: liked })))) }
   }

@@ -266,7 +266,7 @@ test('nodes over NATS need its client, and say so', async () => {
     `
     import { createSystem } from '@troupe/actors'
     import { nats } from '@troupe/actors/nats'
-    await createSystem({ threads: 0, node: { name: 'a', over: nats({ servers: 'localhost' }) } }).catch(error => console.log(error.code, error.message))
+    await createSystem({ threads: 0, node: { name: 'a', over: nats({ servers: 'localhost' }), expect: 1 } }).catch(error => console.log(error.code, error.message))
   `,
   )
   const [there, away] = [installed('@nats-io'), join(project, 'nats-io')]

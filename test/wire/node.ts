@@ -19,7 +19,7 @@ const system = await createSystem({
   threads: 0,
   askDeadline: DEADLINE_MS,
   dataDir: join(folder, name),
-  node: { name, cluster: 'wire', over: nats({ servers }), within: DEADLINE_MS },
+  node: { name, cluster: 'wire', over: nats({ servers }), expect: 1, within: DEADLINE_MS },
 })
 
 async function until(holds: () => boolean | Promise<boolean>): Promise<void> {

@@ -45,8 +45,8 @@ test.skipIf(!hasNats)('to another cluster over NATS', async () => {
   const server = await NatsServer.start()
   const over = nats({ servers: server.url })
   try {
-    await using eu = await createSystem({ threads: 0, tracing, node: { name: 'a', cluster: 'eu', over } })
-    await using us = await createSystem({ threads: 0, tracing, node: { name: 'a', cluster: 'us', over } })
+    await using eu = await createSystem({ threads: 0, tracing, node: { name: 'a', cluster: 'eu', over, expect: 1 } })
+    await using us = await createSystem({ threads: 0, tracing, node: { name: 'a', cluster: 'us', over, expect: 1 } })
     await expose(
       gateway(eu, {
         one: door(await eu.spawn(follower, undefined), { calls: ['headers'], allow: anyone, unchecked: true }),

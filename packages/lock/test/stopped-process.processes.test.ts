@@ -11,7 +11,7 @@ test.skipIf(process.platform === 'win32')(
   async () => {
     const cluster = `lock-test-${process.pid}`
     const servers = inject('nats') // none: over Unix sockets
-    const way = servers === undefined ? { join: ['keeper'] } : { over: nats({ servers }) }
+    const way = servers === undefined ? { join: ['keeper'] } : { over: nats({ servers }), expect: 1 }
     const keeper = { name: 'keeper', cluster, ...(servers !== undefined && way) }
     await using system = await createSystem({ threads: 0, node: keeper })
     const locks = await system.spawn(lockServer, undefined, { name: 'locks' })

@@ -53,7 +53,9 @@ describe.skipIf(!hasNats)('each event is read once and in order', () => {
   test('whichever node leads the reader, and is gone', async () => {
     const over = nats({ servers: server.url })
     const nodes = await Promise.all(
-      NODES.map(name => createSystem({ threads: 1, node: { name, cluster: 'three', over, within: PATIENCE } })),
+      NODES.map(name =>
+        createSystem({ threads: 1, node: { name, cluster: 'three', over, expect: 1, within: PATIENCE } }),
+      ),
     )
     const spread = { durable: false }
     const all = await Promise.all(

@@ -13,7 +13,7 @@ const KEYS = Array.from({ length: 60 }, (_, n) => `key ${n}`)
 /** Over NATS where the tests' project has a server. */
 function optionsOf(name: string, cluster: string): NodeOptions {
   const servers = inject('nats')
-  const way = servers === undefined ? { join: name === 'a' ? [] : ['a'] } : { over: nats({ servers }) }
+  const way = servers === undefined ? { join: name === 'a' ? [] : ['a'] } : { over: nats({ servers }), expect: 1 }
   return { name, cluster, ...way, within: 60_000 }
 }
 async function start(name: string, cluster: string): Promise<TestProcess> {

@@ -39,7 +39,7 @@ export class NodeProcesses implements AsyncDisposable {
     const within = JOIN_TIMEOUT_MS
     // a unique cluster name, since other programs may use the same NATS server
     if (this.#natsUrl !== undefined)
-      return { name, cluster: basename(this.folder), over: nats({ servers: this.#natsUrl }), within }
+      return { name, cluster: basename(this.folder), over: nats({ servers: this.#natsUrl }), expect: 1, within }
     const others = name === FIRST_NODE ? [] : [this.#addressOf(FIRST_NODE)]
     return { name, cluster: 'demo', listen: this.#addressOf(name), join: others, within }
   }

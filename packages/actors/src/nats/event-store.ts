@@ -276,7 +276,7 @@ export const jetstream: EventStore = {
     if (platform.node?.over !== undefined) return keyed(by as unknown as Sends, store, store, 'events').at(event)
     if (platform.simulated !== undefined || platform.isProbe) return undefined
     throw new InvalidCall(
-      `event '${event}' is durable, which needs a NATS server: createSystem({ node: { name, over: nats({ servers }) } })`,
+      `event '${event}' is durable, which needs a NATS server: createSystem({ node: { name, over: nats({ servers }), expect } })`,
     )
   },
 }

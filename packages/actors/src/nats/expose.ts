@@ -51,7 +51,9 @@ export async function expose(api: Gateway<unknown>): Promise<Exposed> {
   const { core } = receiver(system)
   const { node } = core.platform
   if (node?.over === undefined)
-    throw new InvalidCall('expose needs a NATS server: createSystem({ node: { name, over: nats({ servers }) } })')
+    throw new InvalidCall(
+      'expose needs a NATS server: createSystem({ node: { name, over: nats({ servers }), expect } })',
+    )
   const self = identityOf(node)
   const refuse = (why: string): never => {
     throw new InvalidCall(`expose: ${why}`)

@@ -47,7 +47,7 @@ export interface NatsSettings extends NatsOptions {
 }
 
 /**
- * Connects the nodes of a cluster over NATS: `createSystem({ node: { name, over: nats({ servers }) } })`. Needs the
+ * Connects the nodes of a cluster over NATS: `createSystem({ node: { name, over: nats({ servers }), expect } })`. Needs the
  * package `@nats-io/transport-node`. Throws InvalidCall if an option is wrong.
  */
 export function nats(options: NatsOptions): NodeTransport {

@@ -27,7 +27,7 @@ describe.skipIf(!hasNats)('durable events', { timeout: 120_000 }, () => {
   const lines: string[] = []
   async function start(cluster: string, options: Partial<NatsOptions> = {}, threads = 1): Promise<System> {
     const over = nats({ servers: server.url, ...options })
-    const system = await createSystem({ threads, node: { name: 'a', cluster, over, within: 60_000 } })
+    const system = await createSystem({ threads, node: { name: 'a', cluster, over, expect: 1, within: 60_000 } })
     systems.push(system)
     lines.length = 0
     return system.on('log', ({ text }) => lines.push(text)).on('fault', () => {})

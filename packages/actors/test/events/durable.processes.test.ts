@@ -14,7 +14,7 @@ describe.skipIf(!hasNats)('durable events', () => {
   let system: System
   beforeAll(async () => {
     server = await NatsServer.start(JETSTREAM)
-    system = await createSystem({ threads: 0, node: { name: 'a', over: nats({ servers: server.url }) } })
+    system = await createSystem({ threads: 0, node: { name: 'a', over: nats({ servers: server.url }), expect: 1 } })
   })
   afterAll(async () => {
     await system?.close()
@@ -77,7 +77,7 @@ describe.skipIf(!hasNats)('durable events', () => {
   })
 
   test('can be read in another cluster', async () => {
-    const node = { name: 'a', cluster: 'far', over: nats({ servers: server.url }) }
+    const node = { name: 'a', cluster: 'far', over: nats({ servers: server.url }), expect: 1 }
     await using far = await createSystem({ threads: 0, node })
     const there = reader(listener, { hear: counted }, { from: 'troupe' })
     const [ear, own, one] = await Promise.all([far.spawn(there), system.spawn(hearingSlowly), system.spawn(teller)])
@@ -134,7 +134,7 @@ test('whoever stores nothing is told what it lacks', async () => {
   system.on('fault', () => {})
   const one = await system.spawn(teller)
   await expect(one.ask.tell(1)).rejects.toThrow(
-    "event 'counted' is durable, which needs a NATS server: createSystem({ node: { name, over: nats({ servers }) } })",
+    "event 'counted' is durable, which needs a NATS server: createSystem({ node: { name, over: nats({ servers }), expect } })",
   )
   expect(() => event('a b', { durable: jetstream })).toThrow("1 to 64 letters, digits, '_', '.' and '-'")
   expect(() => event('a', { durable: true as never })).toThrow("pass jetstream, from '@troupe/actors/nats'")

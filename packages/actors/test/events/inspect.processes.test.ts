@@ -11,7 +11,10 @@ const patient = { timeout: 20_000, interval: 100 }
 test.skipIf(!hasNats)('a reader shows how far it is behind, and a node that it has lost its server', async () => {
   const server = await NatsServer.start(JETSTREAM)
   onTestFinished(() => server.close())
-  await using system = await createSystem({ threads: 0, node: { name: 'a', over: nats({ servers: server.url }) } })
+  await using system = await createSystem({
+    threads: 0,
+    node: { name: 'a', over: nats({ servers: server.url }), expect: 1 },
+  })
   const inspector = await inspect(system)
   const [reader, one] = await Promise.all([system.spawn(waiting), system.spawn(teller)])
   for (let i = 0; i < 3; i++) await one.ask.tell(1)

@@ -35,7 +35,10 @@ describe.skipIf(!hasNats)('events on three servers', { timeout: 300_000 }, () =>
     const servers = await NatsServer.cluster(3, JETSTREAM)
     const urls = servers.map(({ url }) => url)
     const over = nats({ servers: urls })
-    const system = await createSystem({ threads: 1, node: { name: 'a', cluster: 'three', over, within: 60_000 } })
+    const system = await createSystem({
+      threads: 1,
+      node: { name: 'a', cluster: 'three', over, expect: 1, within: 60_000 },
+    })
     const nc = await connect({ servers: urls })
     const isOld = replicasMayDiverge(nc.info!.version)
     const warnings: string[] = []

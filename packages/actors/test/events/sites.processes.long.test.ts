@@ -47,7 +47,9 @@ describe.skipIf(!hasNats)('a site', { timeout: 120_000 }, () => {
   }
   async function start(cluster: string, { url }: NatsServer): Promise<System> {
     const over = nats({ servers: url, domains: { head: 'hub' } })
-    const system = keep(await createSystem({ threads: 0, node: { name: 'a', cluster, over, within: 60_000 } }))
+    const system = keep(
+      await createSystem({ threads: 0, node: { name: 'a', cluster, over, expect: 1, within: 60_000 } }),
+    )
     return system.on('log', ({ text }) => lines.push(text)).on('fault', () => {})
   }
 

@@ -11,7 +11,7 @@ test.skipIf(!hasNats)('a password in the URL works, its later refusal is reporte
   const server = await NatsServer.start(users('made-up-word'))
   onTestFinished(() => server.close())
   const over = nats({ servers: server.url.replace('//', '//shop:made-up-word@') })
-  const node = { name: 'a', over, within: 60_000 }
+  const node = { name: 'a', over, expect: 1, within: 60_000 }
   const system = await createSystem({ threads: 0, node })
   onTestFinished(() => system.close())
 

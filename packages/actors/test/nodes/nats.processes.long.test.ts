@@ -24,7 +24,7 @@ describe('options', () => {
   })
 
   const settings = (options: Partial<NodeOptions>) =>
-    nodeSettings({ name: 'a', over: nats({ servers: 'host' }), ...options }, 1, () => ['unix:/a'])
+    nodeSettings({ name: 'a', over: nats({ servers: 'host' }), expect: 1, ...options }, 1, () => ['unix:/a'])
   test('the server between the nodes takes the place of what sockets need', () => {
     expect(settings({ zone: 'north' })).toMatchObject({ listen: [], join: [], zone: 'north' })
     expect(() => settings({ join: ['b'] })).toThrow(
@@ -66,7 +66,7 @@ describe.skipIf(!hasNats)('nodes', { timeout: 60_000 }, () => {
     await Promise.all(systems.splice(0).map(system => system.close()))
   })
   async function start(options: NodeOptions): Promise<System> {
-    const made = await createSystem({ threads: 0, node: { within: 30_000, ...options } })
+    const made = await createSystem({ threads: 0, node: { expect: 1, within: 30_000, ...options } })
     systems.push(made)
     made.on('nodeChanged', () => {}).on('minority', () => {})
     return made

@@ -20,7 +20,7 @@ describe.skipIf(!hasNats)('other clusters', { timeout: 60_000 }, () => {
     return server
   }
   async function start(cluster: string, over: NodeOptions['over'], name = 'a', threads = 0): Promise<System> {
-    const system = await createSystem({ threads, node: { name, cluster, over: over!, within: 30_000 } })
+    const system = await createSystem({ threads, node: { name, cluster, over: over!, expect: 1, within: 30_000 } })
     system.on('nodeChanged', () => {})
     open.push(system)
     return system

@@ -16,7 +16,7 @@ test.skipIf(!hasNats)('an actor that another cluster exposes is called like any 
   const server = await NatsServer.start()
   const over = nats({ servers: server.url })
   const [eu, us] = await Promise.all(
-    ['eu', 'us'].map(cluster => createSystem({ threads: 0, node: { name: 'a', cluster, over } })),
+    ['eu', 'us'].map(cluster => createSystem({ threads: 0, node: { name: 'a', cluster, over, expect: 1 } })),
   )
   try {
     const stock = await eu!.spawn(shop)
@@ -42,8 +42,8 @@ test.skipIf(!hasNats)('a tell waits for the rate limit of the other cluster, or 
   const server = await NatsServer.start()
   onTestFinished(() => server.close())
   const over = nats({ servers: server.url })
-  await using eu = await createSystem({ threads: 0, node: { name: 'a', cluster: 'eu', over } })
-  await using us = await createSystem({ threads: 0, node: { name: 'a', cluster: 'us', over } })
+  await using eu = await createSystem({ threads: 0, node: { name: 'a', cluster: 'eu', over, expect: 1 } })
+  await using us = await createSystem({ threads: 0, node: { name: 'a', cluster: 'us', over, expect: 1 } })
   const letters: { count: number }[] = []
   us.on('deadLetter', letter => letters.push(letter))
   const counted = await eu.spawn(tally)
@@ -71,8 +71,8 @@ test.skipIf(!hasNats)('tells wait while nobody exposes their door, and while the
   const server = await NatsServer.start()
   onTestFinished(() => server.close())
   const over = nats({ servers: server.url })
-  await using eu = await createSystem({ threads: 0, node: { name: 'a', cluster: 'eu', over } })
-  await using us = await createSystem({ threads: 0, node: { name: 'a', cluster: 'us', over } })
+  await using eu = await createSystem({ threads: 0, node: { name: 'a', cluster: 'eu', over, expect: 1 } })
+  await using us = await createSystem({ threads: 0, node: { name: 'a', cluster: 'us', over, expect: 1 } })
   const counted = await eu.spawn(tally)
   const open = () => expose(gateway(eu, { tally: door(counted, { calls: ['add'], allow: anyone }) }))
   const exposed = await open()

@@ -45,10 +45,10 @@ test.each<[string, Partial<NodeOptions>, Reach | undefined]>([
     { paths: true, listen: 'tcp://0.0.0.0:4000', advertise: 'tcp://db1.example:31000', tls },
     { socket: '/shop/a', tcp: { host: '0.0.0.0', port: 0, advertisedHost: 'db1.example' } },
   ],
-  ['over a server by a socket alone', { over }, { socket: '/shop/a', tcp: undefined }],
+  ['over a server by a socket alone', { over, expect: 1 }, { socket: '/shop/a', tcp: undefined }],
   [
     'over a server at the ports that are given, without certificates',
-    { over, listen: 'tcp://[::1]:4000' },
+    { over, expect: 1, listen: 'tcp://[::1]:4000' },
     { socket: '/shop/a', tcp: { host: '[::1]', port: 4000, advertisedHost: '[::1]' } },
   ],
 ])('threads that talk can be reached %s', (_, options, paths) => {
@@ -93,9 +93,36 @@ test.each([-1, Number.NaN, '5s'])('within: %j is refused', within => {
 test.each<[Partial<NodeOptions>, number]>([
   [{}, 1],
   [{ join: ['a', 'b', 'c'] }, 3],
+  [{ join: ['a', 'b'] }, 2],
   [{ join: ['b', 'c'] }, 3],
   [{ join: ['b', 'c'], hosts: false }, 2],
   [{ join: ['tcp://shop.example:4000'], expect: 2 }, 3],
 ])('plannedNodes of node a with %j is %i', (options, count) => {
   expect(nodeSettings({ name: 'a', tls, ...options }, 1, socketsOf).plannedNodes).toBe(count)
+})
+
+test.each<[Partial<NodeOptions>, number]>([
+  [{}, 1],
+  [{ join: ['b'] }, 1],
+  [{ join: ['a', 'a', 'a'] }, 1],
+  [{ join: ['a', 'b'] }, 2],
+  [{ join: ['b', 'c'] }, 2],
+  [{ join: ['a', 'b', 'c'] }, 2],
+  [{ join: ['a', 'b', 'c', 'd', 'e'] }, 3],
+  [{ join: ['tcp://db1.example:4000', 'tcp://db2.example:4000', 'tcp://db3.example:4000'] }, 2],
+  [{ join: ['tcp://192.0.2.1:4000'] }, 1],
+  [{ join: ['tcp://[2001:db8::1]:4000'] }, 1],
+  [{ join: ['tcp://localhost:4000'] }, 1],
+  [{ join: ['tcp://shop.example:4000'], hosts: false }, 1],
+  [{ join: ['a', 'b', 'c'], expect: 1 }, 1],
+])('a node with %j founds a cluster only among %i nodes', (options, count) => {
+  expect(nodeSettings({ name: 'a', tls, ...options }, 1, socketsOf).expect).toBe(count)
+})
+
+test.each<Partial<NodeOptions>>([
+  { over },
+  { join: ['tcp://shop-nodes:4000'], tls },
+  { join: ['tcp://1shop:4000'], tls },
+])('options that give no number of nodes need expect: %j', options => {
+  expect(() => nodeSettings({ name: 'a', ...options }, 1, socketsOf)).toThrow('set expect to more than half')
 })

@@ -43,9 +43,9 @@ export interface NodeOptions {
    */
   join?: readonly string[]
   /**
-   * This node founds a cluster only while it can reach this many nodes, itself included. Give all nodes a number above
-   * half of them: then they cannot found two separate clusters. Joining a running cluster needs no such number.
-   * @default 1
+   * This node founds a cluster only while it can reach this many nodes, itself included. With a number above half of
+   * the nodes, they cannot found two separate clusters. It does not matter for joining a running cluster.
+   * @default a majority of `join`; required with `over`, and if `join` is a single host name
    */
   expect?: number
   /** A string that all nodes of the cluster know, of 16 characters or more. @default none */
@@ -68,8 +68,8 @@ export interface NodeOptions {
   paths?: boolean
   /**
    * Sends the cluster's traffic through a server instead of sockets between the nodes: `nats({ servers })` from
-   * `@troupe/actors/nats`. The nodes then find each other without `join`, and `secret`, `tls` and `insecure` cannot be
-   * used. With `listen`, busy threads also connect directly, bypassing the server.
+   * `@troupe/actors/nats`. The nodes then find each other without `join`, and need `expect`. `secret`, `tls` and `insecure`
+   * cannot be used. With `listen`, busy threads also connect directly, bypassing the server.
    * @default none
    */
   over?: NodeTransport
@@ -128,6 +128,8 @@ const MAX_NODES = 1_024
 const ADDRESS = /^(unix:.|tcp:\/\/[^/]+:\d{1,5}$)/
 /** Matches a wildcard address, on which a node can listen but to which no peer can connect. */
 const WILDCARD_ADDRESS = /^tcp:\/\/(0(\.0)*|\[[0:]+\]):/
+/** Matches a TCP address whose host is not an IP address. */
+const HOST_NAME = /^tcp:\/\/(?!\[|[\d.]+:)/
 const LOOPBACK = /^tcp:\/\/(localhost|127(\.\d+){3}|\[::1\])(:|$)/
 
 /** How errors name the option `node`. */
@@ -140,7 +142,7 @@ export const invalidNode = (why: string): InvalidCall => new InvalidCall(`${NODE
  */
 export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): UnresolvedNodeSettings {
   checkOptions(NODE_CALL, options, NODE_OPTIONS)
-  const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '', expect = 1 } = options
+  const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '' } = options
   if (tls !== undefined && typeof tls !== 'function')
     checkOptions(`${NODE_CALL}: tls`, tls, { key: 'any', cert: 'any', ca: 'any', serverName: 'name' })
   for (const [what, value] of Object.entries({ name, cluster })) {
@@ -159,6 +161,7 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     for (const address of [...listen, ...advertise, ...seeds]) checkSafe(address, insecure, secret !== undefined)
   }
   checkReachable(listen, advertise)
+  const { expect = defaultExpect(options) } = options
   const isNodeCount = Number.isInteger(expect) && expect >= 1 && expect <= MAX_NODES
   checkOption(NODE_CALL, 'expect', expect, isNodeCount, `an integer from 1 to ${MAX_NODES}`)
   const isZone = typeof zone === 'string' && zone.length <= MAX_ZONE_LENGTH
@@ -179,8 +182,8 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     ...nodeAddresses,
     join: seeds,
     expect,
-    // A safe `expect` is a majority. It is the only hint where one host name or a server stands for all nodes.
-    plannedNodes: Math.max(others.length + (options.hosts === false ? 0 : 1), 2 * expect - 1),
+    // A given `expect` is a majority. It is the only hint where one host name or a server stands for all nodes.
+    plannedNodes: Math.max(others.length + (options.hosts === false ? 0 : 1), 2 * (options.expect ?? 1) - 1),
     secret,
     tls,
     insecure,
@@ -189,6 +192,17 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     zone,
     ...(!checkHosts(options) && { hosts: false }),
   }
+}
+
+/** Returns a majority of `join`. Throws InvalidCall if the options do not say how many nodes there are. */
+function defaultExpect({ join = [], over, hosts }: NodeOptions): number {
+  const entries = [...new Set([join].flat())]
+  const isOneHostName = entries.length === 1 && HOST_NAME.test(entries[0]!) && !LOOPBACK.test(entries[0]!)
+  if (hosts === false || (over === undefined && !isOneHostName)) return Math.floor(entries.length / 2) + 1
+  const cause = over === undefined ? `${entries[0]} may stand for any number of nodes` : 'over lists no nodes'
+  throw invalidNode(
+    `${cause}, so a partition could lead to two clusters: set expect to more than half of your nodes, such as expect: 2 for three, or expect: 1 for one`,
+  )
 }
 
 function checkHosts({ hosts = true, recover }: NodeOptions): boolean {
