@@ -26,7 +26,6 @@ import {
   SystemClosed,
   type TroupeError,
 } from '../errors.ts'
-import { expire } from './expired-turns.ts'
 import { decideIdleStop } from './idle.ts'
 import { drainTree, needsDrain } from './orderly-stop.ts'
 import { holdAtRouter, returnToRouter } from './returned-messages.ts'
@@ -36,7 +35,7 @@ import { noteState } from './state-at-risk.ts'
 import { watchForDoubledGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/work/pipes.ts'
 import { isDefaultPolicy, type SupervisionDecision, supervise } from './strategy.ts'
-import { type SupervisionThread, threadOf } from './thread.ts'
+import { threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
 import { withTimeout } from '../timeout.ts'
 import { Alarm } from '../timers.ts'
@@ -53,8 +52,8 @@ import * as deathWatch from './death-watch.ts'
 import { identify, keyOf } from '../actors/keys.ts'
 import { setStatus, statusChange } from '../turns/status.ts'
 
-/** The life cycle operations that core/turns calls. */
-export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestStop, stopSelf }
+/** The life cycle operations that core/turns calls, besides that of expired-turns.ts. */
+export const lifecycle: Omit<Lifecycle, 'expire'> = { proceed, fault, attend, requestStop, stopSelf }
 
 /** Starts a newly spawned actor, or stops one that was asked to stop before it ran. The scheduler calls this. */
 function proceed(cell: Cell): void {

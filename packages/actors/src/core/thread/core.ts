@@ -23,6 +23,7 @@ import { Shedder } from '../turns/overload/shedder.ts'
 import { DeadLetters, type DeadReason, type Undelivered } from '../actors/dead-letters.ts'
 import { watchForCycle } from '../goroutines/task-cycle.ts'
 import { Directory } from '../turns/directory.ts'
+import { expire } from '../supervision/expired-turns.ts'
 import { lifecycle } from '../supervision/lifecycle.ts'
 import { CloseStages } from '../supervision/close-stages.ts'
 import { ThreadPhase } from '../thread-phase.ts'
@@ -91,7 +92,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly asks = new PendingAsks()
   readonly cancellations: Cancellations = new Cancellations(this)
   readonly directory: Directory
-  readonly lifecycle = lifecycle
+  readonly lifecycle = { ...lifecycle, expire }
   readonly contextClass = Context
   readonly inbound = new Inbound(this)
   readonly outbound = new Outbound(this)

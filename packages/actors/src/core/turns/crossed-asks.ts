@@ -23,6 +23,8 @@ import { managesOwnWork } from './work/under-way.ts'
 const MIN_WAIT_MS = 700
 /** The least time between two searches of one mailbox. */
 const SEARCH_INTERVAL_MS = 150
+/** Limits the cost of a search. A cycle behind a longer backlog ends by its deadlines. */
+const MAX_SEARCHED_MESSAGES = 65_536
 const MAX_NAMED_HANDLERS = 8
 
 /** An ask in the mailbox of `holder`. `waiter` names the turn that has made it, and `ms` is the time that it was given. */
@@ -132,9 +134,9 @@ const holdsMailbox = ({ cell, method }: Turn): boolean => !method.interleave && 
 function queuedAsks({ mailbox }: Cell): Asker[] {
   const asks: Asker[] = []
   if (!mailbox?.asks) return asks
-  mailbox.some((_, from) => {
+  mailbox.some((_, from, index) => {
     if (!(from instanceof Address) && isOfTurn(from)) asks.push(from)
-    return false
+    return asks.length === mailbox.asks || index >= MAX_SEARCHED_MESSAGES
   })
   return asks
 }
