@@ -1,5 +1,5 @@
 // With no option set, a run gives the right and whole result, refuses, or is stuck.
-import { retryRuns, workflow } from '@troupe/actors/persistent'
+import { findKeys, retryRuns, workflow } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
 import { act, type Ctx, deployed, done, isStuck, job, part } from './scripted.ts'
@@ -92,6 +92,15 @@ test('a timeline has all entries, unless it is given a limit', () =>
     await ask.run()
     const lists = [await ask.timeline(), await ask.timeline({ after: 50 }), await ask.timeline({ limit: 1_050 })]
     expect(lists.map(list => list.length)).toEqual([1_100, 1_050, 1_050])
+  }))
+
+test('a search finds all failed runs, unless it is given a limit', () =>
+  inWorld(async ({ run, jobs }) => {
+    deployed.job = fail
+    await Promise.allSettled(Array.from({ length: 110 }, (_, n) => run(`${n}`).ask.run()))
+    const where = { status: 'failed' } as const
+    const [all, page] = [await findKeys(jobs, { where }), await findKeys(jobs, { where, limit: 10 })]
+    expect([all.items.length, all.next, page.items.length]).toEqual([110, undefined, 10])
   }))
 
 describe('a retry that would skip a compensated step', () => {

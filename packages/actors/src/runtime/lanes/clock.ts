@@ -14,7 +14,7 @@ import { uptime } from 'node:os'
 import { performance } from 'node:perf_hooks'
 import { isSameTime } from '../../core/membership/clock-vote.ts'
 import { machineTime } from '../time/real-time.ts'
-import { outerDate } from '../time/replayed-globals.ts'
+import { outerDate } from '../time/outer-date.ts'
 
 /** The zero point of a system's clock. Plain data, so that it can go into workerData. */
 export interface ClockOrigin {

@@ -5,12 +5,13 @@
 // - Nothing is replaced until the thread first runs such code.
 // - All other code gets what it got before. The global `Date` becomes a getter, so for that code it stays the same class.
 // - A test's fake may replace any of them. `install` then wraps the fake, and the test's restore removes that again.
-import * as timers from 'node:timers'
-import * as timerPromises from 'node:timers/promises'
+import type NodeCrypto from 'node:crypto'
 import { runningCode } from '../../core/actors/running-code.ts'
 import type { ReplayedGlobals, ReplayedValues } from '../../core/platform.ts'
-import { asyncContext } from '../threads/async-context.ts'
-import { afterMicrotasks } from '../threads/microtasks.ts'
+import { updateNamedImports } from '../time/named-imports.ts'
+import { outerDates } from '../time/outer-date.ts'
+import { asyncContext } from './async-context.ts'
+import { afterMicrotasks } from './microtasks.ts'
 
 type AnyFunction = (...args: never[]) => unknown
 
@@ -18,7 +19,6 @@ type AnyFunction = (...args: never[]) => unknown
 const REPLACED = Symbol('replayed')
 const RACES = ['race', 'any'] as const
 const carrier = { asyncContext }
-const dateOfProxy = new WeakMap<DateConstructor, DateConstructor>()
 
 /** The values of the synchronous call that is running. */
 let ofCall: ReplayedValues | undefined
@@ -33,12 +33,6 @@ let hasNodeTest = false
 
 function current(): ReplayedValues | undefined {
   return ofCall ?? (reactions === 0 ? undefined : runningCode(carrier).replayed?.())
-}
-
-/** The global `Date` as other code sees it, for Troupe's own clock. It may be a test's fake. */
-export function outerDate(): DateConstructor {
-  const { Date: date } = globalThis
-  return ofCall === undefined && reactions === 0 ? date : (dateOfProxy.get(date) ?? date)
 }
 
 export const replayedGlobals: ReplayedGlobals = {
@@ -67,8 +61,8 @@ export const replayedGlobals: ReplayedGlobals = {
   hash: text => nodeCrypto().hash('sha256', text),
 }
 
-let cryptoModule: typeof import('node:crypto') | undefined
-const nodeCrypto = (): typeof import('node:crypto') => (cryptoModule ??= process.getBuiltinModule('node:crypto'))
+let cryptoModule: typeof NodeCrypto | undefined
+const nodeCrypto = (): typeof NodeCrypto => (cryptoModule ??= process.getBuiltinModule('node:crypto'))
 
 function install(): void {
   replaceDate()
@@ -126,7 +120,7 @@ function replaceDate(): void {
   if (found.get !== undefined && REPLACED in found.get) return
   const outer = Date
   const [read, proxy] = [found.get ?? (() => outer), replayingDate(outer)]
-  dateOfProxy.set(proxy, outer)
+  outerDates.set(proxy, outer)
   const get = marked(() => (current() === undefined ? read() : proxy), read)
   restoreDate = () => {
     if (describeDate().get === get) Object.defineProperty(globalThis, 'Date', found)
@@ -135,7 +129,9 @@ function replaceDate(): void {
   Reflect.defineProperty(globalThis, 'Date', {
     get,
     // Some test runners restore the descriptor that they have found, so an assignment must not change this getter.
-    set: (value: unknown) => void Object.defineProperty(globalThis, 'Date', { value, writable: true }),
+    set(value: unknown) {
+      Object.defineProperty(globalThis, 'Date', { value, writable: true })
+    },
   })
 }
 
@@ -149,17 +145,4 @@ function replayingDate(outer: DateConstructor): DateConstructor {
     get: (_, member) => (member === 'now' ? now : Reflect.get(outer, member)),
   })
   return proxy
-}
-
-/** Node.js can only update the imports of all its modules. Those of timers must not keep a test's fakes for good. */
-function updateNamedImports(): void {
-  const modules = [timers, timerPromises] as unknown as { readonly default: object }[]
-  const fakes = modules.flatMap(({ default: exports, ...imports }) =>
-    Object.entries(imports)
-      .map(([name, imported]) => ({ exports, name, imported, fake: Reflect.get(exports, name) as unknown }))
-      .filter(({ imported, fake }) => imported !== fake),
-  )
-  for (const { exports, name, imported } of fakes) Reflect.set(exports, name, imported)
-  process.getBuiltinModule('node:module').syncBuiltinESMExports()
-  for (const { exports, name, fake } of fakes) Reflect.set(exports, name, fake)
 }
