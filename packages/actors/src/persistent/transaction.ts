@@ -166,6 +166,9 @@ export class Transactions {
   }
 }
 
+/** What a held message takes of the heap besides its arguments. */
+const HELD_SEND_BYTES = 512
+
 /** Holds a persistent actor's plain tells, forwards and deferred replies as effects of its transactions. */
 export class TransactionOutbox extends Outbox {
   isBypassed = false
@@ -181,12 +184,17 @@ export class TransactionOutbox extends Outbox {
     const { transactions, commits, hasRunawayTurn } = activation
     return transactions.open !== undefined || !commits.isStored || hasRunawayTurn || activation.isLateWork
   }
-  override add(_bytes: number, send: () => void, drop?: (error: TroupeError) => void): void {
+  override add(bytes: number, send: () => void, drop?: (error: TroupeError) => void): void {
     const { transactions } = this.#activation
     if (this.#activation.dropsSends()) return drop?.(new NotStored(this.#activation.id, 'its turn was taken back'))
     const effect: Effect = error => (error === undefined ? send() : drop?.(error))
     let isResent = false
-    transactions.hold(error => isResent || effect(error))
+    const { budget } = this.#activation.cell.core.platform
+    budget.addHeap(bytes + HELD_SEND_BYTES)
+    transactions.hold(error => {
+      budget.addHeap(-bytes - HELD_SEND_BYTES)
+      if (!isResent) effect(error)
+    })
     transactions.resendIfForeign(() => {
       isResent = true
       transactions.hold(effect)

@@ -250,6 +250,7 @@ function buildReport(ctx: Ctx): ShardReport {
 function stopKeyActor(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean): void | Later<void> {
   const actor = ctx.state.live.get(key)
   const gate = keyGate(ctx, group)
+  if (gate.trySpill(ctx, key)) return undefined
   if (actor === undefined) {
     if (gate.has(key) && gate.parks(ctx, key)) return undefined
     return ctx.state.kept.delete(key) ? ctx.state.save?.(key) : undefined
@@ -469,6 +470,7 @@ function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings
 
 /** Returns the key's actor, and spawns it if there is none. Undefined: the turn's message is parked or turned away. */
 function receiverFor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): UntypedRef | undefined {
+  if (keyGate(ctx, settings.group).trySpill(ctx, key)) return undefined
   let actor = ctx.state.live.get(key)
   if (actor === undefined && lacksRoom(ctx, settings, key)) return undefined
   actor ??= spawnActor(ctx, inner, settings, key)

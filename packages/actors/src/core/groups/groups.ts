@@ -191,6 +191,10 @@ export class Groups {
   serves({ id }: Address, group: Group): void {
     this.#routers.set(id, group)
   }
+  /** Returns the group that a proxy of this thread, or a router that this thread sends to, belongs to. */
+  groupOf({ id, present }: Address): KeyedGroup | undefined {
+    return present?.extra?.group ?? this.#routers.get(id)
+  }
   /** The routers that this thread sends to, and whose spawning thread is gone. */
   inheritedRouters(): Address[] {
     const { peers } = this.#core

@@ -10,8 +10,9 @@ import { routedCall } from '../actors/call.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import { handlerIn } from '../behaviors/built-in.ts'
+import type { Protocol } from '../behaviors/protocol.ts'
 import { isEssential, traitsOf } from '../behaviors/traits.ts'
-import { MailboxFull, OVERLOAD, type TroupeError } from '../errors.ts'
+import { type ActorId, MailboxFull, OVERLOAD, type TroupeError } from '../errors.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { IS_TIGHT, TIGHT_SHARE } from '../message-budget.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -27,6 +28,10 @@ const ADVICE =
 
 const isRouted = ({ protocol }: Address, method: string): boolean => protocol.routesKeys && method === ROUTE
 
+/** False for Troupe's own handlers, and for those that keep or end a lease. */
+const isRefusable = (protocol: Protocol, handler: string): boolean =>
+  !handler.startsWith('~') && !traitsOf(protocol)?.expendable?.includes(handler) && !isEssential(protocol, handler)
+
 export class Backpressure {
   readonly #core: MessagingThread
   /** The actors of this thread that are marked as having a backlog, each with the test whether it still has. */
@@ -39,13 +44,14 @@ export class Backpressure {
   /** Returns the error for a message that must not be sent now. */
   refusalOf(to: Address, owner: LiveActor | undefined, method: number, argument: unknown): TroupeError | undefined {
     if (!this.#isFull(to)) return undefined
-    const { platform, failures } = this.#core
+    const { platform, failures, groups } = this.#core
     const name = platform.methods.text(method)
     const handler = this.#userHandlerOf(to, owner, name, argument)
     if (handler === undefined) return undefined
-    const call = isRouted(to, name) ? handler : inMessage(to.id, handler)
-    const about = { actor: to.id, method: handler, ran: 'no' as const, cause: OVERLOAD }
-    return failures.makeThrottled(() => new MailboxFull(`${call}: ${ADVICE}`, about))
+    const group = isRouted(to, name) ? groups.groupOf(to) : undefined
+    const actor = (group?.name ?? to.id) as ActorId
+    const about = { actor, method: handler, ran: 'no' as const, cause: OVERLOAD }
+    return failures.makeThrottled(() => new MailboxFull(`${inMessage(actor, handler)}: ${ADVICE}`, about))
   }
   /** Resolves when messages for the actor are no longer refused. */
   async untilRoom(to: Address): Promise<void> {
@@ -73,9 +79,11 @@ export class Backpressure {
     const traits = traitsOf(protocol)
     const isPool = traits?.router === true && !protocol.routesKeys
     if (traits?.internal === true && !isRouted(to, method) && !isPool) return undefined
-    const handler = isRouted(to, method) ? routedCall(argument as unknown[]).handler : handlerIn(method)
-    const isOwn = handler.startsWith('~') || traits?.expendable?.includes(handler) || isEssential(protocol, handler)
-    return isOwn ? undefined : handler
+    if (!isRouted(to, method)) return isRefusable(protocol, handlerIn(method)) ? handlerIn(method) : undefined
+    const routed = argument as [key: string, ...call: unknown[]]
+    const { handler } = routedCall(routed)
+    const ofKeys = this.#core.groups.groupOf(to)?.refsProtocol ?? protocol
+    return isRefusable(ofKeys, handler) && !isEssential(protocol, routed[0]) ? handler : undefined
   }
 
   /** Called while the budget is tight, for an actor whose mailbox is beyond its paced limits. */

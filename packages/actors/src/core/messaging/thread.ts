@@ -2,6 +2,7 @@
 //
 // Core (core/thread/core.ts) implements this interface. This folder uses nothing else of it.
 import type { Address, ActorLocation } from '../actors/address.ts'
+import type { KeyedGroup } from '../actors/keyed-ref.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Outbound } from './outbound.ts'
@@ -37,6 +38,7 @@ export interface MessagingThread extends TurnThread {
     /** Registers a remote thread before sending to it. Returns whether frames can still be sent there. */
     meet(thread: number): boolean
   }
+  readonly groups: TurnThread['groups'] & { groupOf(router: Address): KeyedGroup | undefined }
   readonly retirements: {
     /**
      * True if the thread that answers for the actors spawned on thread `home` is leaving the cluster or unknown, so
