@@ -42,17 +42,6 @@ test.each([0, 1])('a million tells in a plain loop, with %i threads', async thre
   expect(await to.ask.count()).toEqual({ taken: 1_000_000, inOrder: true })
 })
 
-test('asks are refused long before tells are', async () => {
-  const system = await start({ threads: 0 })
-  system.on('deadLetter', () => {})
-  const to = await system.spawn(sink)
-  const asks = Array.from({ length: 65_536 }, () => to.ask.count())
-  to.tell.take(0)
-  await expect(to.ask.count()).rejects.toMatchObject({ code: 'mailbox-full' })
-  await Promise.all(asks)
-  expect((await to.ask.count()).taken).toBe(1)
-})
-
 describe.each([
   { name: 'default mailboxes', options: {}, counter: sink, tells: TELLS, ballast: undefined },
   {

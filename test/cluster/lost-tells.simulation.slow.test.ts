@@ -88,28 +88,23 @@ test('a tell to a key that cannot be opened', async () => {
   })
 })
 
-test('tells beyond the limit of a gateway wait, until the group has been silent for long', async () => {
+test('tells beyond the limit of a gateway wait while the group is silent, and arrive afterwards', async () => {
   await simulateNodes(
     1,
     async cluster => {
       const { a, letters } = listen(cluster)
       await cluster.join('d', { threads: 0 })
       const ref = await a.spawn(replicated(account, { ...inMemory, replicas: 1, nodes: ['d'] }), 0)
-      cluster.block('d')
+      const unblock = cluster.block('d')
       for (let n = 1; n <= 65_536 + 3; n++) {
         ref.tell.add(1)
         if (n % 8_192 === 0) await a.sleep(1)
       }
-      await a.sleep(2_000)
+      await a.sleep(6_000)
+      unblock()
+      await a.sleep(5_000)
+      expect(await ref.with({ deadline: 60_000 }).ask.add(0)).toBe(65_536 + 3)
       expect(letters).toEqual([])
-      await a.sleep(4_000)
-      expect(letters[0]).toMatchObject({
-        to: 'account',
-        reason: 'lost',
-        ran: 'no',
-        detail: saying('which is the limit'),
-      })
-      expect(total(letters)).toBe(3)
     },
     { steps: 5_000_000 },
   )

@@ -84,6 +84,17 @@ const ways: Record<string, () => unknown> = {
   async 'tells in memory'() {
     const group = await system.spawn(sharded(page, { name }))
     for (const key of all()) group.at(key).tell.visit(kb)
+    // Once the heap is full, an ask to a new key is refused. The remaining tells wait.
+    const isServed = (key: string): Promise<boolean> =>
+      group
+        .at(key)
+        .ask.visit(1)
+        .then(
+          () => true,
+          () => false,
+        )
+    for (let n = 0; await isServed(`late ${n}`); n++) await sleep(200)
+    if (visits[0]! < keys) failures['waiting'] = keys - visits[0]!
   },
   available: async () => fill(await system.spawn(sharded(available(mergingPage, { durable: false })))),
   replicated: async () =>

@@ -57,7 +57,7 @@ describe('stored keys lose nothing', { timeout: 2 * TIMEOUT_MS }, () => {
 
 test.for([
   ['in memory', 1_000, 'mailbox-full, ran: no'],
-  ['tells in memory', 1_000, 'full'],
+  ['tells in memory', 1_000, 'waiting'],
   ['available', 30_000, 'mailbox-full, ran: no'],
   ['replicated', 1_000, 'mailbox-full, ran: no'],
 ] as const)('new keys that could not leave are refused: %s', { timeout: TIMEOUT_MS }, async ([way, keys, why]) => {
@@ -72,7 +72,7 @@ test.for([90, 100])(
   async kb => {
     const command = [process.execPath, '--max-old-space-size=256']
     const { failures } = await flood('tells in memory', { keys: 3_000, kb, threads: 1, command })
-    expect(Object.keys(failures)).toEqual(['full'])
+    expect(Object.keys(failures)).toEqual(['waiting'])
   },
 )
 

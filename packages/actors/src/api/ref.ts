@@ -87,8 +87,8 @@ export interface Ref<B> {
   /** The actor's unique id, which is never reused. Compare refs by it. */
   readonly id: ActorId
   /**
-   * `ref.tell.add(1)` sends a message and does not wait. Throws only NotSendable. A message that cannot be delivered
-   * becomes a dead letter.
+   * `ref.tell.add(1)` sends a message and does not wait. Throws NotSendable, or MailboxFull if waiting messages have used
+   * up their memory. A message that cannot be delivered becomes a dead letter.
    */
   readonly tell: Tells<ProtocolOf<B>>
   /**

@@ -26,7 +26,7 @@ export class Aborted extends coded('aborted') {}
 export class ActorStopped extends coded('stopped') {}
 /** The handler threw anything but a Refusal (a deliberate rejection of the request). `cause` is what it threw. */
 export class ActorFault extends coded('fault') {}
-/** The mailbox, or the queue towards it, is at its limit. Wait for `ref.ready()`, or send less. */
+/** Too many messages wait, in the process or in a mailbox with a limit. Wait for `ref.ready()`, or send less. */
 export class MailboxFull extends coded('mailbox-full') {}
 /** The `cause` of a refusal, and of an expiry in a backlog. Unlike a new error code, nodes of all releases pass it on. */
 export const OVERLOAD = 'overload'

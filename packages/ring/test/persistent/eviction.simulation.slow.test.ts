@@ -150,7 +150,7 @@ test.for([1, 2, 3])('parked messages move with their shard, in order; seed %i', 
   ),
 )
 
-test('a tell beyond the limit of parked ones is a dead letter, unless its sender awaits ready()', () =>
+test('tells beyond the limit of parked ones wait, whether or not their sender awaits ready()', () =>
   run(
     script({ collect, take: ctx => void ctx.state.count++ }),
     async ({ sim, group, a }) => {
@@ -170,8 +170,7 @@ test('a tell beyond the limit of parked ones is a dead letter, unless its sender
           .then(() => group.at(key).tell.take(load))
       expect([await taken(), dead]).toEqual([MANY.length, 0])
       for (const key of MANY) group.at(key).tell.take(load)
-      expect((await taken()) + dead).toBe(2 * MANY.length)
-      expect(dead).toBeGreaterThan(0)
+      expect([await taken(), dead]).toEqual([2 * MANY.length, 0])
     },
     {},
     1,
@@ -195,11 +194,11 @@ describe('while the store is slow, and the heap has little room for parked messa
   }
   const load = 'x'.repeat(50_000)
 
-  test('tells without arguments count for the limit, too', async () => {
+  test('many tells without arguments wait', async () => {
     const send = (group: Group): void => {
       for (let n = 0; n < 6_000; n++) group.at(MANY[n % MANY.length]!).tell.take()
     }
-    expect(await lostOf(send)).toBeGreaterThan(2_000)
+    expect(await lostOf(send)).toBe(0)
   })
 
   test('ready() slows a sender down before the limit', async () => {
@@ -229,7 +228,7 @@ test('a close reports the tells that are still parked', () => {
   )
 })
 
-test('a group in memory refuses new keys while the heap is full, and keeps the others', () =>
+test('a group in memory refuses asks to new keys while the heap is full, and keeps their tells', () =>
   simulate(
     1,
     async sim => {
@@ -243,7 +242,7 @@ test('a group in memory refuses new keys while the heap is full, and keeps the o
       expect([await outcome(fresh.ask.add(1)), await old.ask.add(1)]).toEqual(['mailbox-full, ran: no', 2])
       await sim.sleep(2_000)
       await old.ask.collect(0.5)
-      expect([await fresh.ask.add(1), dead]).toEqual([1, [['new', 'add', 'full']]])
+      expect([await fresh.ask.add(1), dead]).toEqual([2, []])
     },
     { threads: 1 },
   ))
