@@ -83,7 +83,10 @@ export async function openSide(
 /** Opens a store without a log, such as a backup, for reading, as its disk may be read-only. Undefined for any other. */
 async function backupSide(path: string): Promise<CopySide | undefined> {
   const file = await SqliteFile.openReadOnly(path)
-  if (file.get<{ journal_mode: string }>('pragma journal_mode')!.journal_mode === 'wal') return void file.close()
+  if (file.get<{ journal_mode: string }>('pragma journal_mode')!.journal_mode === 'wal') {
+    file.close()
+    return undefined
+  }
   // a node that opens the file needs a log, which this reader's lock prevents
   return { ...sqliteSide(file), lock: () => file.explained(() => file.database.exec('begin; select 1 from store')) }
 }

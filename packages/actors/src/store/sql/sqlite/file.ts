@@ -135,11 +135,13 @@ export class SqliteFile implements Database {
    * `unsynced` is a write that a power cut may take back.
    */
   async transaction<T>(mode: 'read' | 'write' | 'unsynced', work: () => T): Promise<T> {
-    const attempt = (): T => (mode === 'unsynced' ? this.#unsynced(work) : this.#atomically(mode, work))
-    try {
-      const result = await this.#whenFree(attempt, LOCK_TIMEOUT_MS)
+    const attempt = (): T => {
+      const result = mode === 'unsynced' ? this.#unsynced(work) : this.#atomically(mode, work)
       if (mode !== 'read') this.#afterCommit()
       return result
+    }
+    try {
+      return await this.#whenFree(attempt, LOCK_TIMEOUT_MS)
     } catch (error) {
       throw this.explain(error)
     }
