@@ -340,3 +340,18 @@ test('after SIGTERM, a slow request does not keep the actors from moving in the 
     await cluster.system('a').sleep(10_000)
     await (await cluster.system('a').lookup(worker, 'chief'))!.ask.work(0)
   }))
+
+test('the end of a simulated cluster reports no lost node', async () => {
+  const errors: unknown[] = []
+  const caller = behavior(import.meta, {
+    name: 'late caller',
+    state: (to: Worker) => ({ to }),
+    stopping: ctx => pause(3_000).then(() => ctx.state.to.ask.work(0)),
+    handlers: {},
+  })
+  await simulateNodes(19, async cluster => {
+    const sim = cluster.system('a').on('fault', ({ error }) => errors.push(error))
+    await sim.spawn(caller, await sim.spawn(worker, undefined, { on: node('b') }), { on: thread(0) })
+  })
+  expect(errors).toEqual([])
+})

@@ -57,7 +57,7 @@ export async function restoreKeys(ctx: Context<ShardKeys, 'ended'>): Promise<boo
     const ending = kept !== undefined
     ctx.state.live.set(key, { child, isHosted: false, used: ctx.now(), ending })
     ctx.watch(child, 'ended', key)
-    if (ending) child.stop().catch(() => {})
+    if (ending) child.stop({ drain: false }).catch(() => {})
   }
   return saved.size > 0
 }

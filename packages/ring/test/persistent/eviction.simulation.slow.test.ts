@@ -209,7 +209,7 @@ describe('while the store is slow, and the heap has little room for parked messa
   })
 })
 
-test('a close reports the tells that are still parked', () => {
+test('a close with drain: false reports the tells that are still parked', () => {
   let handled = 0
   return run(
     script({ collect, take: () => void handled++ }),
@@ -219,7 +219,7 @@ test('a close reports the tells that are still parked', () => {
       await a.ask.collect(0.85)
       for (const key of MANY) group.at(key).tell.take()
       await a.ask.state()
-      await sim.close()
+      await sim.close({ drain: false })
       expect(dead).toBeGreaterThan(0)
       expect(handled + dead).toBe(MANY.length)
     },

@@ -439,7 +439,7 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   if (cell.status === 'stopping' || cell.status === 'stopped') return
   const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
   if (cell.extra?.as !== undefined) returnToRouter(cell)
-  if (cell.extra !== undefined || cell.turn !== undefined) closeStages.dropped.onStopping(cell)
+  if (!phase.isStaying || cell.extra?.owed !== undefined) closeStages.dropped.onStopping(cell)
   if (!phase.isStaying) noteCutHolder(cell, why)
   handoffs.departures.ended(cell)
   checkpoints.gone(cell)
