@@ -20,8 +20,8 @@ export type Received<T> =
 export interface Receiver<T> extends AsyncIterable<T> {
   /**
    * Waits for a value. Rejects with ThreadLost when no sender is left that could send one, with the error of
-   * `fail`, and with ActorStopped, TurnEnded or SystemClosed when the waiting code ends. With a `deadline` or a `signal`,
-   * it may reject with Expired or Aborted, and has then taken no value.
+   * `fail` or of the last goroutine with a sender, and with ActorStopped, TurnEnded or SystemClosed when the waiting
+   * code ends. With a `deadline` or a `signal`, it may reject with Expired or Aborted, and has then taken no value.
    */
   receive(options?: WaitOptions): Promise<Received<T>>
   /**

@@ -378,6 +378,7 @@ export abstract class Messaging implements RefReceiver {
     if (thread !== this.platform.thread) return this.outbound.reply(thread, number, value)
     const ask = this.asks.forReply(number)
     if (ask !== undefined) ask.settle(this.copyFor(value, ask.sender?.present, 'the late reply'))
+    else this.core.channels.discardReply(value)
   }
   failTo(thread: number, number: number, error: Error, inOrder = false): void {
     const copy = this.failures.toTroupeError(error)
