@@ -178,3 +178,11 @@ test("a failure outlasts the leave of the channel's node", () =>
     await read(sim, channel)
     expect(notes).toEqual([1, 2, 3, 'boom'])
   }))
+
+test('a goroutine that has given up on a send ends after 30 s, and its value is a dead letter', () =>
+  staged(async sim => {
+    const race = (ctx: GoContext, out: Out) => Promise.race([out.send(1), ctx.sleep(10)])
+    await sim.go(call(race, sim.channel<number>()), { on: thread(0) }).done
+    await sim.sleep(1_500)
+    expect(reports).toEqual([expect.stringContaining('nobody has received its waiting sends'), 'stopped'])
+  }))

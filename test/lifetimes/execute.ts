@@ -92,7 +92,7 @@ class Execution {
     this.#feed(jobs, feeding.signal).catch(
       (error: unknown) => feeding.signal.aborted || this.#channelErrors.push(error),
     )
-    this.#collect(results)
+    void this.#collectResults(results)
     for (const step of body) if (step.do === 'spawn') await this.#spawn(step)
     for (const step of body) if (step.do === 'at') this.#begin(step, span => this.#at(step, span))
 
@@ -168,6 +168,17 @@ class Execution {
     Array.fromAsync(channel, value => this.#history.receive(value)).catch((error: unknown) =>
       this.#channelErrors.push(error),
     )
+  }
+  /** A goroutine that throws may be the last with the sender. Later ones send again, so the reader goes on. */
+  async #collectResults(results: Channel<string>): Promise<void> {
+    try {
+      await Array.fromAsync(results, value => this.#history.receive(value))
+    } catch (error) {
+      const { name, message } = error as Error
+      const isThrown = this.#history.spans.some(span => (span.error as Error | undefined)?.message === message)
+      if (!isThrown || name.endsWith('Lost')) return void this.#channelErrors.push(error)
+      this.#system.sleep(POLL_MS / 4).then(() => this.#collectResults(results), ignore)
+    }
   }
   #begin(step: Step, code: (span: Span) => Promise<void>): void {
     this.#history.run(this.#history.begin('main', step, undefined), code).catch(ignore)

@@ -42,6 +42,7 @@ import { cutGoroutine, reportStall } from '../supervision/cuts.ts'
 import { beginStopping, isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { go, Task } from './task.ts'
 import { threadOf } from './thread.ts'
+import { withTimeout } from '../timeout.ts'
 import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
 import { INCARNATION_ENDED } from '../turns/cancellation/waits.ts'
@@ -88,6 +89,24 @@ async function awaitDescendants(runner: GoroutineRunner, result: unknown): Promi
     await Promise.race([stopped, ended])
   }
 }
+
+/** Resolves when the sends that a body has left waiting have ended, or nobody takes them. Undefined if there are none. */
+function afterSends({ cell, stopped }: GoroutineRunner): Promise<void> | undefined {
+  const sends = [...CancelScope.of(cell)].filter((wait): wait is Wait => wait instanceof Wait && wait.sends)
+  if (sends.length === 0 || stopped !== undefined || cell.status !== 'running') return undefined
+  const endOf = ({ userPromise, chan }: Wait): unknown =>
+    userPromise!.catch((error: unknown) => error instanceof TurnEnded || chan.dropped('stopped'))
+  const ended = Promise.all(sends.map(endOf))
+  // The body may have given up on a send, as in a race with a timeout.
+  const watch = async (left: number): Promise<void> => {
+    if (await withTimeout(cell.core, DEFAULT_WORK_LIMIT_MS, ended)) return
+    const { length } = sends.filter(({ hasEnded }) => !hasEnded)
+    return length < left ? await watch(length) : threadOf(cell).stateChecks.warnOnce(cell, UNTAKEN_SEND)
+  }
+  return watch(sends.length)
+}
+const UNTAKEN_SEND =
+  'a goroutine has returned, and nobody has received its waiting sends for 30 s; await each send, or give it a deadline'
 
 /** A stop ends a goroutine's waits with these, and also the actors and channels that are stopped along with it. */
 const STOP_ERRORS = [ActorStopped, Aborted, TurnEnded, WorkCut, SystemClosed, ChannelClosed]
@@ -274,7 +293,13 @@ export class GoroutineRunner {
     )
   }
   #onTurnEnded(thrown: unknown, value: unknown): void {
-    if (thrown === undefined && this.cell.extra!.waits?.isWaiting === true && this.#awaitSends(value)) return
+    const { cell } = this
+    const sent = thrown === undefined && cell.extra!.waits?.isWaiting === true ? afterSends(this) : undefined
+    if (sent === undefined) return this.#onWorkEnded(thrown, value)
+    const onSent = (error: unknown): void => this.#onWorkEnded(error, value)
+    turns.hook(cell, 'body', () => sent, onSent, Infinity)
+  }
+  #onWorkEnded(thrown: unknown, value: unknown): void {
     const error = hasRunDry(this, thrown) ? undefined : thrown
     this.apply({ type: 'end', exit: this.#exitOf(error) })
     // The next goroutine goes on with the channels of this one.
@@ -288,22 +313,6 @@ export class GoroutineRunner {
     }
     this.#onBodyEnded(error, value)
   }
-  /** Goes on until the sends that the body has left waiting have ended. Returns false if there are none. */
-  #awaitSends(value: unknown): boolean {
-    const { cell } = this
-    const sends = [...CancelScope.of(cell)].filter((wait): wait is Wait => wait instanceof Wait && wait.sends)
-    if (sends.length === 0 || this.stopped !== undefined || cell.status !== 'running') return false
-    const sent = Promise.all(sends.map(({ userPromise, chan }) => userPromise!.catch(() => chan.dropped('stopped'))))
-    turns.hook(
-      cell,
-      'body',
-      () => sent,
-      thrown => this.#onTurnEnded(thrown, value),
-      Infinity,
-    )
-    return true
-  }
-
   /** Delays the end of a supervised goroutine until its descendants have ended, unless it has failed by itself. */
   async #withDescendants(result: unknown): Promise<unknown> {
     try {

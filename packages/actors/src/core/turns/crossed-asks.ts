@@ -37,7 +37,6 @@ export type Step = [Waiter, Probe]
 
 interface ProbeThread extends TurnThread {
   readonly calls: TurnThread['calls'] & { send(thread: number, call: 'probeCycle' | 'breakCycle', args: unknown): void }
-  readonly nodes: TurnThread['nodes'] & { releaseOf(thread: number): number }
 }
 
 /** By actor whose mailbox is due for a search: the time up to which its asks have started their probes. */

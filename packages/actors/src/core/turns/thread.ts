@@ -36,6 +36,7 @@ export interface TurnThread extends ActorThread {
   }
   readonly nodes: ActorThread['nodes'] & {
     readonly everywhere: readonly number[]
+    releaseOf(thread: number): number
   }
   readonly feeds: ActorThread['feeds'] & {
     readonly followMethod: number

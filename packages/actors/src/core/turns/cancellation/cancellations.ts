@@ -11,6 +11,7 @@ import type { Ask, Asker } from '../../actors/ask.ts'
 import type { Withdrawal } from '../../actors/thread.ts'
 import { declaresCancellable } from '../../behaviors/definition.ts'
 import { layersIn } from '../../behaviors/traits.ts'
+import { supports } from '../../peers/release.ts'
 import { withTimeout } from '../../timeout.ts'
 import { CancellableAsk } from './cancellable-ask.ts'
 import type { Cell } from '../cell.ts'
@@ -55,15 +56,16 @@ export class Cancellations {
   }
   /** Cancels the ask `number` of `thread`. */
   cancel(thread: number, number: number, isExpired: boolean): Withdrawal | Promise<Withdrawal> {
-    const { platform, limits } = this.#core
+    const { platform, limits, nodes } = this.#core
+    const takesReply = supports(nodes.releaseOf(thread), 'crossedReplies')
     const key = this.#keyOf(thread, number)
     const ask = this.held.get(key)
     if (ask === undefined) {
       this.#early.set(key, (this.earlyUntil = platform.now() + limits.askDeadline))
       if (this.#early.size > MAX_EARLY_CANCELLATIONS) this.#early.delete(this.#early.keys().next().value!)
-      return this.#received.has(key) && 'received'
+      return takesReply && this.#received.has(key) && 'received'
     }
-    const received = ask.afterReceived()
+    const received = takesReply ? ask.afterReceived() : undefined
     ask.cancel(isExpired || ask.until <= platform.now())
     // Until an actor has arrived, its move may be undone, and its old thread has a copy of the ask.
     return received ?? (ask.isDropped && ask.cell.status !== 'arriving')
