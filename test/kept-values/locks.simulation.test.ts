@@ -191,11 +191,17 @@ test('a restart frees a lock that has moved', async () => {
 let sleep: (ms: number) => Promise<void>
 const writing = goroutine(import.meta, 'writing', () => sleep(1_000))
 const cleaningUp = {
-  'its stopping hook': behavior(import.meta, { name: 'flusher', ...definition, stopping: () => sleep(1_000) }),
+  'its stopping hook': behavior(import.meta, {
+    name: 'flusher',
+    ...definition,
+    supervision: { onFault: 'restart' },
+    stopping: () => sleep(1_000),
+  }),
   'its goroutine': behavior(import.meta, {
     name: 'writer',
     ...definition,
     started: ctx => void ctx.go(writing(), { localName: 'write', kind: 'job' }),
+    supervision: { onFault: 'restart' },
   }),
 }
 
