@@ -14,8 +14,10 @@ export const QUEUE_MS = 200
 const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
-/** A store is distant if a single operation takes this long. One that has never been faster keeps FIRST_LIMIT. */
+/** A store that has never been faster is distant, and keeps FIRST_LIMIT. */
 const DISTANT_MS = 100
+/** Any other has become distant if a single operation takes this long. The queue of another thread explains less. */
+const BECAME_DISTANT_MS = 275
 /** For how many batches a quick one counts, and how many times its load it can vouch for. */
 const RECENT_BATCHES = 8
 const MAX_PROVEN_FACTOR = 4
@@ -56,7 +58,8 @@ export class StoreLimit {
     if (ms < this.#roundTripMs || load === 1 || isFlat) this.#roundTripMs = ms
     this.#shortestMs = Math.min(this.#shortestMs, ms)
     this.#distanceMs = load === 1 ? ms : Math.min(this.#distanceMs, ms)
-    this.#safeLoad = this.#distanceMs < DISTANT_MS ? 0 : this.#safeLoadAfter(load, longestMs)
+    const isDistant = this.#shortestMs >= DISTANT_MS || this.#distanceMs >= BECAME_DISTANT_MS
+    this.#safeLoad = isDistant ? this.#safeLoadAfter(load, longestMs) : 0
     this.#load += WEIGHT * (load - this.#load)
     this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)
     const grown = Math.max(this.operations, 2 * size)
