@@ -4,7 +4,7 @@
 //
 // Invariants:
 // - The messages of one key keep their order: they return together, ahead of all that have come later.
-// - A refused ask has not run. A tell is refused only in a close: if it finds no room here, it is spilled (spill.ts).
+// - A refused ask has not run. A tell is refused only in a close. What finds no room here is spilled (spill.ts).
 import type { Asker, From } from '../../core/actors/ask.ts'
 import { routedCall } from '../../core/actors/call.ts'
 import { JOIN, WAKE } from '../../core/behaviors/built-in.ts'
@@ -55,7 +55,7 @@ export interface RouterGate {
   trySpill(ctx: Sends, key: string): boolean
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
-  /** Parks the turn's message until `release` or `reject`, or refuses an ask if memory is short. The turn must then end. */
+  /** Parks the turn's message until `release` or `reject`, or spills it if memory is short. The turn must then end. */
   hold(ctx: Sends, key: string): void
   /** Fails the key's parked asks with `error`. Its tells become dead letters. */
   reject(key: string, error: TroupeError): void
@@ -152,7 +152,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
     const { core, status } = this.#cell
     const { memory } = this.#queue
     if (status === 'running' && memory.parkedBytes <= memory.maxParkedBytes) {
-      spill.returnSome(RETURNED_BATCH)
+      spill.returnSome(RETURNED_BATCH, memory.maxParkedBytes - memory.parkedBytes)
       this.#proceed()
     }
     const again = (): void => this.#returnSpilled(spill)
@@ -175,24 +175,23 @@ export class KeyGate implements RouterGate, ParkedMessages {
   hold(ctx: Sends, key: string): void {
     this.#park(ctx, key)
   }
-  /** Parks the turn's message for a key. Returns undefined if the message is refused or spilled. */
+  /** Parks the turn's message for a key. Returns undefined if the message is spilled. */
   #park(ctx: Sends, key: string): ParkedMessage | undefined {
     const { memory } = this.#queue
     const turn = turnOf(ctx)
+    // Tells must not crowd out asks, least of all those of the handlers that they wait for.
+    const maxBytes = (turn.asker === undefined ? 1 : 1 + CROWDED_SHARE) * memory.maxParkedBytes
     // A message that has returned cannot go behind the spilled ones. There are few of those at a time.
-    const isFull = memory.parkedBytes > memory.maxParkedBytes && this.#spill?.hasReturned(turn) !== true
-    if (isFull && turn.asker === undefined) return void this.#spillTurn(turn, key)
+    if (memory.parkedBytes > maxBytes && this.#spill?.hasReturned(turn) !== true) {
+      this.#spillTurn(turn, key)
+      return undefined
+    }
     const { from, argument, bytes } = turn
     const head = turn.head & ~PARCEL
     const trace = this.#queueFor(head).takenTrace
     const earlier = this.#latest.get(key)
     const message = { gate: this, key, head, from, argument, bytes, trace, earlier, isParked: true }
     turn.forwarded()
-    // Tells must not crowd out asks, least of all those of the handlers that they wait for.
-    if (isFull && memory.parkedBytes > (1 + CROWDED_SHARE) * memory.maxParkedBytes) {
-      this.#report(message, 'memory')
-      return undefined
-    }
     this.#latest.set(key, message)
     this.#parkedCount++
     memory.parkedBytes += sizeOf(message)

@@ -51,10 +51,14 @@ export class Spill {
     this.messages.push(head & ~PARCEL, from, argument, bytes)
   }
 
-  /** Returns up to `max` of the oldest messages to the router, unless it has yet to take older ones. */
-  returnSome(max: number): void {
+  /** Returns a batch of the oldest messages to the router, unless it has yet to take older ones. */
+  returnSome(maxCount: number, maxBytes: number): void {
     if (this.#queues.some(queue => this.#beginsWithReturned(queue))) return
-    const batch = Array.from({ length: Math.min(max, this.messages.count) }, () => this.#decoded(this.#shift()))
+    const { messages } = this
+    const keptBytes = messages.bytes - maxBytes
+    const batch: SizedMessage[] = []
+    while (messages.count > 0 && batch.length < maxCount && messages.bytes >= keptBytes)
+      batch.push(this.#decoded(this.#shift()))
     for (const message of batch) this.noteReturn(message)
     this.#unshift(batch)
   }
