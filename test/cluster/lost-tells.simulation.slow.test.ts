@@ -39,7 +39,6 @@ function listen(cluster: SimulatedNodes) {
       .on('fault', () => {})
   return { a, letters }
 }
-const total = (letters: DeadLetter[]): number => letters.reduce((sum, { count }) => sum + count, 0)
 const saying = (text: string): unknown => expect.stringContaining(text)
 
 test.for(['group', 'key'])('a tell to a %s without a majority says whether it may be applied', async kind => {

@@ -153,7 +153,7 @@ const hearer = behavior(import.meta, {
   name: 'hearer',
   state: () => ({ heard: [] as number[] }),
   handlers: {
-    follow: (ctx, to: unknown) => void Rang.follow(ctx, to as never, 'hear'),
+    follow: (ctx, to: unknown) => Rang.follow(ctx, to as never, 'hear'),
     hear: (ctx, n: number) => void ctx.state.heard.push(n),
     heard: ctx => ctx.state.heard,
   },
@@ -260,21 +260,24 @@ describe('in a small heap', () => {
     }))
 })
 
+let worked = 0
 const narrow = behavior(import.meta, {
   name: 'narrow',
   state: () => ({}),
-  handlers: { work: () => select({ done: after(50) }).then(() => {}) },
+  handlers: { work: () => select({ done: after(50) }).then(() => void worked++) },
   mailbox: { capacity: 20 },
 })
 
 test.each(['leastBusy', 'roundRobin'] as const)("a pool's ready() waits for members that have a limit: %s", strategy =>
   run(async sim => {
+    worked = 0
     const workers = await sim.spawn(pool(narrow, { size: 2, strategy }))
     for (let n = 1; n <= 300; n++) {
       workers.tell.work()
       if (n % 10 === 0) await workers.ready()
     }
     await sim.sleep(5_000)
+    expect(worked).toBe(300)
   }),
 )
 

@@ -62,7 +62,16 @@ async function runAudited(
     wanted.returns = random.below(4) === 0 ? 1 + random.below(2) : 0
   }
   const threads = wanted.moves ? 2 + random.below(3) : 1 + random.below(4)
-  const limits = { askDeadline: 300, turnLimit: 400, capacity: 64, bytes: 1 << 16, snapshot: LARGEST, vault: 1 << 20 }
+  const mailbox = { capacity: 64, bytes: 1 << 16 }
+  const limits = {
+    askDeadline: 300,
+    turnLimit: 400,
+    ...mailbox,
+    paced: mailbox,
+    messageMemory: Infinity,
+    snapshot: LARGEST,
+    vault: 1 << 20,
+  }
   const lane = random.below(3) === 0 ? { messages: 3, bytes: 2_000 } : { messages: 1_000, bytes: 1 << 20 }
   let census: Census | undefined
   const onStep = (): void => census?.note()

@@ -19,6 +19,8 @@ const LIMITS = {
   turnLimit: 400,
   capacity: 10_000,
   bytes: 2 ** 20,
+  paced: { capacity: 10_000, bytes: 2 ** 20 },
+  messageMemory: Infinity,
   snapshot: 2 ** 20,
   vault: 2 ** 20,
 }

@@ -23,6 +23,8 @@ export const LIMITS = {
   turnLimit: 2_000,
   capacity: 10_000,
   bytes: 2 ** 20,
+  paced: { capacity: 10_000, bytes: 2 ** 20 },
+  messageMemory: Infinity,
   snapshot: 2 ** 20,
   vault: 2 ** 16,
 }

@@ -18,7 +18,16 @@ const resident = behavior(import.meta, {
   },
 })
 
-const LIMITS = { askDeadline: 5_000, turnLimit: 30_000, capacity: 10_000, bytes: 2 ** 20, snapshot: 2 ** 20, vault: 2 ** 16 } // prettier-ignore
+const MAILBOX = { capacity: 10_000, bytes: 2 ** 20 }
+const LIMITS = {
+  askDeadline: 5_000,
+  turnLimit: 30_000,
+  ...MAILBOX,
+  paced: MAILBOX,
+  messageMemory: Infinity,
+  snapshot: 2 ** 20,
+  vault: 2 ** 16,
+}
 /** ms after which nothing more comes of it. */
 const AFTERWARDS = 300
 const KINDS: Readonly<Record<number, string>> = { [frame.TELL]: 'tell', [frame.ASK]: 'ask', [frame.REPLY]: 'reply', [frame.FAILURE]: 'failure', [frame.CHANNEL]: 'channel', [frame.HANDOFF]: 'where it is' } // prettier-ignore
