@@ -35,6 +35,10 @@ export const job = goroutine(import.meta, 'job', async (ctx, n: number) => {
   done.push(n)
 })
 
+export const endless = goroutine(import.meta, 'endless', async ctx => {
+  for (;;) await ctx.sleep(20)
+})
+
 interface Peer {
   tell: { bounce(back: Peer, left: number): void }
 }
@@ -55,6 +59,7 @@ export const worker = behavior(import.meta, {
       ctx.stop()
     },
     queue: (ctx, n: number): void => void ctx.go(job(n), { localName: 'job', kind: 'job', queue: true }),
+    serve: (ctx): void => void ctx.go(endless(), { localName: 'endless', kind: 'service' }),
     piped: (_ctx, n: number): void => void done.push(n),
   },
 })
@@ -217,6 +222,15 @@ test('an idle close takes no time to speak of', () =>
     { latency: 0.05 },
   ))
 
+test('a close waits only a second for a service that ignores its signal', () =>
+  simulate(20, async sim => {
+    warningsOf(sim)
+    await (await sim.spawn(worker)).ask.serve()
+    const begun = sim.now()
+    await sim.close()
+    expect(sim.now() - begun).toBeLessThan(1_500)
+  }))
+
 test.each([
   ['sender', 'a'],
   ['receiver', 'b'],
@@ -307,6 +321,13 @@ describe('ctx.stop()', () => {
       expect(done).toEqual(upTo(60))
     }),
   )
+  test('in the started hook of a persistent key fails the ask that has woken it', () =>
+    simulate(21, async sim => {
+      const parts = { name: 'unwilling', state: () => ({}), handlers: { get: () => 1 } }
+      const unwilling = behavior(import.meta, { ...parts, started: ctx => ctx.stop() })
+      const key = (await sim.spawn(sharded(persistent(unwilling)))).at('a')
+      await expect(key.ask.get()).rejects.toMatchObject({ code: 'stopped' })
+    }))
   test("lets the actor's children handle their messages", () =>
     simulate(17, async sim => {
       const ref = await withChild(sim)
@@ -339,6 +360,7 @@ test('after SIGTERM, a slow request does not keep the actors from moving in the 
     cluster.kill('b')
     await cluster.system('a').sleep(10_000)
     await (await cluster.system('a').lookup(worker, 'chief'))!.ask.work(0)
+    expect(done).toEqual([0])
   }))
 
 test('the end of a simulated cluster reports no lost node', async () => {

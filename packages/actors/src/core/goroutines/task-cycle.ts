@@ -111,7 +111,8 @@ function reportBlockedAsks(cell: Cell, { method }: Chain, waits: Set<GoroutineWa
     const [wait, actor] = [calls.get(goroutine.id)!, cell.address.id]
     if (ask.startedAt > blockedSince && !wait.isCycle) return false
     const { call } = wait
-    const kind = (wait.isCycle = call === 'stop()') ? 'actor' : 'goroutine'
+    wait.isCycle = call === 'stop()'
+    const kind = wait.isCycle ? 'actor' : 'goroutine'
     const cycle = `'${method}' awaits ${call}, while the ${kind} '${goroutine.protocol.name}' asks the same actor`
     const text = `a cycle of waits: ${cycle}; use ctx.pipe instead of await, or let the ${kind} tell`
     if (call === 'stop()' || call === 'task.stop()') ask.fail(new AskCycle(`${inMessage(actor)}: ${text}`, { actor }))

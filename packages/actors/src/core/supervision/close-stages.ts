@@ -34,6 +34,17 @@ const SYSTEM_ENDS = 'its system shuts down'
 const JOB_WAS_CUT =
   'did not end in time for the shutdown, and was cut; pass its ctx.signal to the wait between two jobs, or raise the deadline'
 
+/** Until when the stage `jobs` waits, by `platform.now()`. */
+export interface JobLimits {
+  readonly until: number
+  /** For the goroutines whose actors have moved, as those were asked earlier. */
+  readonly movedUntil?: number
+  /** For the services that have never taken their signal, and so may not hear the request. */
+  readonly signallessUntil?: number
+  /** True if recalled services must end too. */
+  readonly isLast?: boolean
+}
+
 export type CloseRequest =
   /** The thread replies after this step of `AcceptedMessages`, with its result. */
   | { readonly stage: 'messages'; readonly step: 'passOn' | 'handle' | 'settle' }
@@ -46,7 +57,7 @@ export type CloseRequest =
   /** The thread asks its services to end, and replies at once. */
   | { readonly stage: 'services' }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
-  | { readonly stage: 'jobs'; readonly until: number; readonly movedUntil: number; readonly isLast: boolean }
+  | ({ readonly stage: 'jobs' } & JobLimits)
   /** The thread replies when its recalled services have read what they were sent: with true, if it has any. */
   | { readonly stage: 'calls'; readonly until: number }
   /** The thread cuts the jobs that are left. The reply is true if this shutdown has cut a job, a shield or a step. */
@@ -192,7 +203,7 @@ export class CloseStages {
         return this.#endServices()
       case 'jobs':
         if (request.isLast) this.recalls.end()
-        return this.#finishJobs(request.until, request.movedUntil)
+        return this.#finishJobs(request)
       case 'calls':
         return this.recalls.drain(request.until)
       case 'cuts':
@@ -241,19 +252,27 @@ export class CloseStages {
     void this.recalls.begin()
     for (const cell of this.#jobs) if (actionOf(cell, 'jobs') === 'ask to end') askGoroutineToEnd(cell, SYSTEM_ENDS)
   }
-  async #finishJobs(until: number, movedUntil: number): Promise<boolean> {
+  async #finishJobs({ until, movedUntil = Infinity, signallessUntil = Infinity }: JobLimits): Promise<boolean> {
     const { directory, platform } = this.#core
     this.#endServices()
     if (this.#sparesJobs) for (const { extra } of directory) extra?.supervisor?.hold('job')
     this.#sparesJobs = false
     let hadJobs = false
-    const isAwaited = ({ extra }: Cell): boolean => extra!.run!.successor === undefined || platform.now() < movedUntil
+    const isAwaited = ({ extra }: Cell): boolean => {
+      const { successor, supervised, hasSignal } = extra!.run!
+      if (supervised!.kind === 'service' && !hasSignal && platform.now() >= signallessUntil) return false
+      return successor === undefined || platform.now() < movedUntil
+    }
     const advance = (round: Round): boolean => {
       const hasJobs = platform.now() < until && round['ask to end'].some(isAwaited)
       hadJobs ||= hasJobs
       return !hasJobs
     }
-    await emptyThread(this.#core, 'jobs', { why: SYSTEM_ENDS, deadlines: [until, movedUntil], advance })
+    await emptyThread(this.#core, 'jobs', {
+      why: SYSTEM_ENDS,
+      deadlines: [until, movedUntil, signallessUntil],
+      advance,
+    })
     return hadJobs
   }
   async #finishShields(until: number): Promise<void> {

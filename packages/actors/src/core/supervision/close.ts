@@ -11,7 +11,7 @@
 import { checkOptions } from '../../client/check-options.ts'
 import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
-import type { CloseRequest, Leftovers, Ranked } from './close-stages.ts'
+import type { CloseRequest, JobLimits, Leftovers, Ranked } from './close-stages.ts'
 import { logDropped } from './dropped-messages.ts'
 import { CAUSED_MESSAGES_MS, STALL_TIMEOUT_MS } from './orderly-stop.ts'
 import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
@@ -39,6 +39,8 @@ export interface Ending {
   readonly messages: 'handle' | 'drop and log' | 'drop'
   /** True if supervised goroutines may finish their current jobs before any actor stops. */
   readonly finishesJobs: boolean
+  /** True for a `close()` without a signal or a leave. Scripts and tests end so, and must not wait long in vain. */
+  readonly isPlainClose: boolean
   /** The other living threads of this process. */
   readonly threads: () => readonly number[]
   /** Another thread's count of unfinished hooks, even if that thread is blocked or lost. */
@@ -63,6 +65,8 @@ const MAX_SETTLED_HOPS = 8
 /** An earlier message is followed through at most this many routers, and as many moves. Then it counts as a caused one. */
 const MAX_HOPS = 4
 const MAX_SETTLE_PAUSE_MS = 8
+/** What a plain close gives a service that has never taken its signal. */
+const SIGNALLESS_SERVICE_MS = 1_000
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
@@ -149,7 +153,7 @@ export class Close {
 
   /**
    * Lets all actors handle the messages that wait or are in transit, and then lets their jobs end. After those and after
-   * `other`, which may send more, they handle what has been caused. `movedUntil` is for `finishJobs`.
+   * `other`, which may send more, they handle what has been caused. `movedUntil` is one of the `JobLimits`.
    */
   async finishWork(other?: Promise<unknown>, movedUntil = Infinity): Promise<void> {
     if (this.#ending.messages !== 'handle') return
@@ -161,12 +165,13 @@ export class Close {
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
     const hasStalled = await this.#handleEarlier({ isLate, blockedMs })
-    const jobsUntil = platform.now() + this.#times.jobsMs
-    await Promise.all([this.finishJobs(jobsUntil, movedUntil), other])
+    const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
+    const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
+    await Promise.all([this.finishJobs(jobs), other])
     const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)
     const caused = { isLate: () => platform.now() >= causedUntil, blockedMs }
     do if (!hasStalled) await this.#handleCaused(caused)
-    while ((await this.finishJobs(jobsUntil, movedUntil)) && !caused.isLate())
+    while ((await this.finishJobs(jobs)) && !caused.isLate())
     const withinMs = Math.min(STALL_TIMEOUT_MS, until - platform.now())
     await this.#step({ stage: 'deliver', withinMs }, { isLate: () => platform.now() >= until, blockedMs })
     for (const thread of this.threads.filter(thread => this.#areSilent([thread], blockedMs)))
@@ -253,18 +258,16 @@ export class Close {
     this.#stalledMs = Math.max(0, ...this.#silentMs.values())
   }
 
-  /**
-   * Lets supervised goroutines finish their jobs while all actors still serve. Those whose actors have moved were asked
-   * earlier, and have until `movedUntil`. Resolves with true if there were any.
-   */
-  async finishJobs(until: number, movedUntil = Infinity, isLast = false): Promise<boolean> {
+  /** Lets supervised goroutines finish their jobs while all actors still serve. Resolves with true if there were any. */
+  async finishJobs(limits: JobLimits): Promise<boolean> {
+    const { until } = limits
     const { platform } = this.#core
     const { silenceMs } = this.#times
     const givesUp: GivesUp = (_, waiting) => platform.now() > until || this.#areSilent(waiting, silenceMs)
     let rounds = 0
     // A job may start another on a thread that has answered already.
     for (let hadJobs = this.#ending.finishesJobs; hadJobs && platform.now() < until; rounds += Number(hadJobs)) {
-      const answers = await this.#ask<boolean>(this.threads, { stage: 'jobs', until, movedUntil, isLast }, givesUp)
+      const answers = await this.#ask<boolean>(this.threads, { stage: 'jobs', ...limits }, givesUp)
       hadJobs = [...answers.values()].includes(true)
     }
     return rounds > 0
@@ -299,7 +302,7 @@ export class Close {
     const { endsJobs, recalls } = this.#core.closeStages
     if (recalls.isActive && (await this.#drainServices())) {
       const { jobsMs, lastJobsMs } = this.#times
-      await this.finishJobs(this.#core.platform.now() + Math.max(jobsMs, lastJobsMs), Infinity, true)
+      await this.finishJobs({ until: this.#core.platform.now() + Math.max(jobsMs, lastJobsMs), isLast: true })
     }
     if (!endsJobs) return
     const answers = await this.#askAnswering<boolean>({ stage: 'cuts' })

@@ -438,7 +438,7 @@ export function waitForRoom({ id, protocol }: Address, cell: Cell | undefined): 
 export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   if (cell.status === 'stopping' || cell.status === 'stopped') return
   const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
-  if (cell.extra?.as !== undefined) returnToRouter(cell)
+  if (cell.extra?.as !== undefined) returnToRouter(cell, why)
   if (!phase.isStaying || cell.extra?.owed !== undefined) closeStages.dropped.onStopping(cell)
   if (!phase.isStaying) noteCutHolder(cell, why)
   handoffs.departures.ended(cell)
@@ -599,7 +599,7 @@ function releaseName(cell: Cell, name: string, then: () => void): void {
   if (freed === undefined || core.phase.isStopping || core.phase.isRetired) return then()
   // A registry that is out of reach must not hold up watchers for long. Only the callers of `stop` go on waiting.
   const callers = extra.stop?.onStopped?.splice(0)
-  if (callers !== undefined) extra.stop!.onStopped!.push(() => void freed.then(() => callers.forEach(done => done())))
+  for (const caller of callers ?? []) extra.stop!.onStopped!.push(() => void freed.then(caller))
   void withTimeout(core, core.limits.askDeadline, freed).then(then)
 }
 

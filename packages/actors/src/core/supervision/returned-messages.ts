@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - The router holds the key's later messages from the same step on, so the key's messages keep their order.
-// - An actor that has handled no message gives none back. Otherwise a failing start would repeat for ever.
+// - An actor that has taken no message gives none back, nor does one that a fault ends. Either could repeat for ever.
 // - What the actor has sent to itself ends with it.
 import { Address } from '../actors/address.ts'
 import { argumentList } from '../actors/caller.ts'
@@ -27,12 +27,10 @@ export function holdAtRouter(cell: Cell): Cell | undefined {
 }
 
 /** Called as a key's actor begins to stop. What stays in its queues becomes dead letters. */
-export function returnToRouter(cell: Cell): void {
+export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   const router = holdAtRouter(cell)
-  if (router === undefined) return
-  const { core, extra, loaded, mailbox, turns } = cell
-  const hookTurns = loaded?.behavior.started === undefined ? 0 : 1
-  if (cell.status !== 'running' || turns - extra!.timerTurns <= hookTurns) return
+  const { core, extra, mailbox } = cell
+  if (router === undefined || why === 'faulted' || !extra!.hasTakenMessage) return
   const routed = [extra!.interleavedQueue, mailbox].flatMap(queue =>
     queue === undefined ? [] : takeRouted(cell, queue),
   )

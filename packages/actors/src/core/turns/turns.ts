@@ -61,6 +61,7 @@ export function run(cell: Cell): void {
     queue.take(turn)
     turn.bytes = waitingBytes - queue.bytes
     if (extra !== undefined) {
+      if (extra.chosen === MESSAGES) extra.hasTakenMessage = true
       extra.owed?.onTaken(queue)
       extra.endNotices?.taken(queue)
     }

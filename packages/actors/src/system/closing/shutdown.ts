@@ -74,6 +74,7 @@ export class Shutdown {
   readonly #cutOff: CutOff[] = []
   /** Rejects the drains, upgrades and the leave that are under way. */
   readonly #onClose = new Set<() => void>()
+  #isLeave = false
   #handingOver: Promise<Drained> | undefined
   #leaving: Promise<Drained> | undefined
   #closing: Promise<void> | undefined
@@ -133,6 +134,7 @@ export class Shutdown {
   }
 
   async #leave(deadline: Deadline, messages: Ending['messages']): Promise<Drained> {
+    this.#isLeave = true
     let drained: Drained = { moved: 0, left: [] }
     try {
       if (this.cluster !== undefined) drained = await this.#handOver(deadline, deadline.at, messages)
@@ -226,6 +228,7 @@ export class Shutdown {
       onWorkCut,
       deadline,
       messages,
+      isPlainClose: this.cause === undefined && !this.#isLeave,
       // An idle process has no job, only services that wait.
       finishesJobs: messages === 'handle' && this.cause !== 'idle' && !this.#core.closeStages.endsJobs,
       threads,
