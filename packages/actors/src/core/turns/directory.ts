@@ -107,11 +107,6 @@ export class Directory {
     if (this.#observers !== undefined) for (const observer of this.#observers) observer(cell, false)
   }
 
-  markAtRisk(cell: Cell): void {
-    if (!cell.isAtRisk) this.atRisk[0]!++
-    cell.isAtRisk = true
-  }
-
   /** Reports each actor that is added or removed. Returns a function that ends this. */
   observe(observer: Observer): () => void {
     ;(this.#observers ??= []).push(observer)
