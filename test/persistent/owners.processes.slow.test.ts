@@ -125,8 +125,10 @@ function values(newLab: () => Lab): void {
     }
     expect(Object.keys((await boxes.at('a').ask.get()).value!)).toEqual(Object.keys(ODD))
     expect(await boxes.at('a').ask.lines()).toEqual([ODD])
-    expect(await spread(boxes).spread('another', boxes.at('told'))).toEqual(ODD)
-    await expect(refuse(boxes).refuse('another')).rejects.toMatchObject({ code: 'refused', data: ODD })
+    await boxes.at('a').ask.put('another')
+    expect(await spread(boxes).spread(ODD, boxes.at('told'))).toEqual(ODD)
+    expect((await boxes.at('a').ask.get()).value).toBe('another')
+    await expect(refuse(boxes).refuse(ODD)).rejects.toMatchObject({ code: 'refused', data: ODD })
     expect(troubles).toEqual([])
   })
 

@@ -60,15 +60,12 @@ test('a step runs once while another process reads, signals and awaits its run',
     expect([...(await results), done, processes.problems]).toEqual([[1, 2, 3], [1, 2, 3], ['work'], []])
   }))
 
-test('a visitor warns of a ref that repeats a key with other arguments', () =>
+test('a visitor refuses an ask that repeats a key with other arguments', () =>
   withProcesses(async processes => {
     deployed.job = ctx => work(processes, ctx, 50_000)
-    const { system, run } = (await ownerAndVisitor(processes)).visitor
-    const lines: string[] = []
-    system.on('log', ({ text }) => lines.push(text))
-    for (const value of [1, 1, 2]) await run().with({ idempotencyKey: 'once' }).ask.signal('s', value)
-    await processes.sleep(100)
-    expect(lines).toEqual([expect.stringContaining("'once' was used for a call with other arguments")])
+    const { ask } = (await ownerAndVisitor(processes)).visitor.run().with({ idempotencyKey: 'once' })
+    for (const value of [1, 1]) await ask.signal('s', value)
+    await expect(ask.signal('s', 2)).rejects.toMatchObject({ code: 'idempotency-key-reused' })
   }))
 
 test('a newcomer leaves a step to a thread that is blocked', () =>

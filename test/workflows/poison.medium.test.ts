@@ -149,7 +149,7 @@ describe('a persistent actor', () => {
       await workers.at('a').ask.send(kind === 'tell' ? ['1', 'poison', '2', '3'] : ['1', '2', '3'])
       expect(await supervisor.watch(3 * MINUTE)).toBe(6)
       expect([done.filter(name => name < 'a').join(''), done.filter(name => name > 'a').join('')]).toEqual([
-        '123',
+        kind === 'tell' ? '1' : '123',
         'xyz',
       ])
       expect(await failing(world)).toMatchObject([
@@ -160,7 +160,8 @@ describe('a persistent actor', () => {
       supervisor.isMended = true
       await retry(world)
       await world.sleep(10_000)
-      expect([done.at(-1), await failing(world)]).toEqual(['poison', []])
+      const last = kind === 'tell' ? ['poison', '2', '3'] : ['poison']
+      expect([done.slice(-last.length), await failing(world)]).toEqual([last, []])
       const record = await storeOf(world.sim).send({ kind: 'receipt', group: 'worker', key: 'a', name: '!crashes' })
       expect(record).toMatchObject({ value: null })
     }),
