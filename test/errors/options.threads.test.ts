@@ -68,6 +68,7 @@ const limits = {
   threads: 0,
   askDeadline: 1,
   turnLimit: 1,
+  messageMemory: 1,
   mailbox: {},
   snapshot: 1,
   vault: 1,
