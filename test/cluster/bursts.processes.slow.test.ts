@@ -106,7 +106,9 @@ describe.each([
     onTestFinished(() => server?.close())
     const common = {
       cluster: `burst-${randomUUID().slice(0, 8)}`,
-      ...(server === undefined ? { join: ['a'], paths: way === 'a path' } : { over: nats({ servers: server.url }) }),
+      ...(server === undefined
+        ? { join: ['a'], paths: way === 'a path' }
+        : { over: nats({ servers: server.url }), expect: 1 }),
     }
     const a = await start({ ...options, node: { ...common, name: 'a' } })
     const b = await start({ ...options, node: { ...common, name: 'b' } })

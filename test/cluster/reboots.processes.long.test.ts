@@ -60,9 +60,7 @@ test.for([
   onTestFinished(() => server?.close())
   const at = (name: string): string => `unix:${join(folder, name)}.sock`
   const [b, c, a] = ['b', 'c', 'a'].map(name => {
-    const route = server
-      ? { over: nats({ servers: server.url }), expect: 1 }
-      : { listen: at(name), join: NAMES.map(at) }
+    const route = server ? { over: nats({ servers: server.url }) } : { listen: at(name), join: NAMES.map(at) }
     const node = { name, ...route, expect: 3, within: 60_000 }
     return new Supervised({ threads: 0, dataDir: join(folder, name), node })
   }) as [Supervised, Supervised, Supervised]

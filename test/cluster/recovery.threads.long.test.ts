@@ -141,7 +141,7 @@ test('an interrupted recovery goes on at the next start, and one that never bega
   // as if it had crashed before it removed the marker
   const { lineage } = JSON.parse(readFileSync(join(root, 'a/recovery.json'), 'utf8')) as { lineage: number }
   writeFileSync(marker, String(lineage))
-  const total = await openTally(await start('a'))
+  const total = await openTally(await start('a', 'a', { expect: 1 }))
   expect(await total.ask.add(1)).toBe(7)
   await start('b', 'new-b')
   await expect.poll(() => votingNodes(total)).toEqual(['a', 'b'])

@@ -59,7 +59,7 @@ test('a door refuses a wrong input, signal or value, and shows no results of ste
     // @ts-expect-error -- this is the value of another signal
     ask.signal('approved', 'a note'),
     ask.timeline({ values: true }),
-    ask.timeline({ limit: 1e9 }),
+    ask.timeline({ limit: 0 }),
   ]
   const codes = await Promise.all(calls.map(call => call.catch((error: { code: string }) => error.code)))
   expect(codes).toEqual(calls.map(() => 'invalid-arguments'))
