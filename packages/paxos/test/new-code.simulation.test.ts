@@ -382,14 +382,49 @@ describe('replicas with different code', () => {
   })
 })
 
-test('a field that the stored state lacks is reported once, and is not filled in', async () => {
-  const warnings: string[] = []
-  system.on('log', ({ text }) => text.includes('state.fees') && warnings.push(text))
-  const group = opened(3)
-  group.ask('deposit', 100)
-  group.close()
-  const state = (): object => ({ balance: 0, history: [], fees: 0 })
-  reopen(group, bank({ fields: (ctx: Ctx) => Object.keys(ctx.state) }, { state }))
-  expect(group.ask('fields')).toEqual(['balance', 'history'])
-  await expect.poll(() => warnings).toEqual([expect.stringMatching(/'bank \d+' lacks state\.fees.*upgrade\(\)/)])
+describe.each([1, 3])('a field that state() has gained, with %i replicas', replicas => {
+  type Fees = Context<{ fees: number; limits: Record<string, number> }>
+  const handlers = {
+    charge: (ctx: Fees) => (ctx.state.fees += 1),
+    lift: (ctx: Fees) => delete ctx.state.limits['day'],
+    limits: (ctx: Fees) => ({ ...ctx.state.limits }),
+  }
+  const options = { balance: { readonly: true }, limits: { readonly: true } }
+  const withState = (more: object): AnyBehavior =>
+    bank(handlers, { options, state: () => ({ balance: 0, history: [], ...structuredClone(more) }) })
+  const [BEFORE, AFTER] = [withState({ limits: { day: 1 } }), withState({ fees: 5, limits: { day: 1, week: 7 } })]
+
+  test('gets its default before any call, on all replicas, and again in a replay', () => {
+    const group = opened(replicas, BEFORE)
+    group.ask('deposit', 100)
+    group.close()
+    reopen(group, AFTER)
+    expect([group.read('limits'), group.ask('charge')]).toEqual([{ day: 1, week: 7 }, 6])
+    group.kill()
+    reopen(group, AFTER)
+    expect([group.ask('charge'), group.read('balance')]).toEqual([7, 100])
+    group.wait(2_000)
+    for (const member of group.members) expect(group.stale(member, 'limits')).toEqual({ day: 1, week: 7 })
+    expect(group.logged).toEqual([])
+  })
+  test('is not one that a handler has deleted', () => {
+    const group = opened(replicas, BEFORE)
+    group.ask('lift')
+    for (const code of [BEFORE, AFTER, AFTER]) {
+      group.close()
+      reopen(group, code)
+      group.ask('deposit', 1)
+    }
+    expect(group.ask('limits')).toEqual({ week: 7 })
+  })
+  test.runIf(replicas > 1)('gets its default in a rolling update', () => {
+    const group = opened(replicas, BEFORE)
+    for (const member of group.members) {
+      group.ask('deposit', 100)
+      group.close([member])
+      group.start(AFTER, [member])
+      group.wait(3_000)
+    }
+    expect([group.ask('charge'), group.read('balance')]).toEqual([6, 300])
+  })
 })

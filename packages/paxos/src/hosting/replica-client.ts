@@ -54,6 +54,7 @@ import {
   OPENING,
 } from './client/expiry.ts'
 import type { CallResult, Command } from './machine/command.ts'
+import { KEY_RETENTION_MS } from './machine/keyed-answers.ts'
 import { GroupRefused } from './group-errors.ts'
 import { findOrStartReplicas, wasDeleted } from './group-status.ts'
 import { noteContact, threadSilence } from './liveness.ts'
@@ -150,7 +151,7 @@ export const groupProxy = behavior(import.meta, {
           ? ['begin', args[0]]
           : once === undefined
             ? call
-            : [...call, once.key, once.digest ?? once.softDigest]
+            : [...call, once.key, once.digest ?? once.softDigest, (once.keepMs ?? Infinity) > KEY_RETENTION_MS]
       const sealed = seal(ctx, command)
       const reply = ctx.later<unknown>()
       if (isRead) {

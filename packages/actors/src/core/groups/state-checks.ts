@@ -52,8 +52,8 @@ export class StateChecks {
   }
 
   /**
-   * Warns of fields that a state from a disk or from another node lacks. They are not filled in, as a handler may have
-   * deleted them, and replicas must stay equal. The first actor of a behavior stands for all.
+   * Warns of fields that a state from another node or from older code lacks. They are not filled in, as a handler may
+   * have deleted them. The first actor of a behavior stands for all.
    */
   compareFields(cell: Cell): void {
     const { behavior, protocol } = cell.loaded!
@@ -67,7 +67,7 @@ export class StateChecks {
     try {
       fresh = newStateOf(cell)()
     } catch {
-      return // A replica's snapshot does not have the init that `state()` needs.
+      return // The init may be one for older code.
     }
     const missing = missingFields(fieldsOf(fresh), cell.state)?.map(formatPath).join(', ')
     if (missing === undefined) return

@@ -26,9 +26,10 @@ import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
 import { type StateShape, withShape } from '../../core/actors/state-shape.ts'
 import { newStateOf, shapeOfState } from '../../core/turns/state-copy.ts'
-import { isRecord } from '../../core/values/fields.ts'
+import { type FieldPath, isRecord, setField, valueAt } from '../../core/values/fields.ts'
 import { objectsIn } from '../../core/values/objects-in.ts'
 import { receiver, type Sends } from '../host.ts'
+import { AddedFields, type FieldDefault, UNKNOWN_INIT } from './added-fields.ts'
 import type { Sealed } from './recorded.ts'
 import { type Answered, NotDeterministic, Recording, type Timer, type Wanted, type Watch } from './recording.ts'
 import { RecordedValues } from './recorded-values.ts'
@@ -75,8 +76,10 @@ interface RecordedSnapshotWire extends StateShape {
   readonly origin: number
   /** The actor's emitted events and their subscribers; absent if it never had either. */
   readonly feed?: unknown
-  /** Only for a state with getters, which come from `state(init)`. */
+  /** Getters and the defaults of added fields come from `state(init)`. Absent up to 0.8.0, and if it is large. */
   readonly init?: unknown
+  /** The fields of a new state that handlers have deleted. */
+  readonly deleted?: readonly FieldPath[]
   readonly recoveredAt?: number
   readonly restoredAt?: number
 }
@@ -86,6 +89,8 @@ interface RecordedSnapshotWire extends StateShape {
  * slow.
  */
 const HASHED_EVENTS = 8
+/** A larger init would double the size of snapshots, so they have it only for getters. */
+const MAX_STORED_INIT_BYTES = 65_536
 
 /** The key under which a RecordedActor gives inspection its state and timers. */
 export const recordingOf: unique symbol = Symbol('recording')
@@ -100,6 +105,8 @@ export class RecordedActor {
   readonly grantsLeases: boolean
   readonly #globals: ReplayedGlobals | undefined
   #stateStrings: StringHashes = new Map()
+  readonly #added = new AddedFields()
+  #init: 'unknown' | 'small' | 'large' = 'unknown'
 
   /** `self` is the ref of the whole replicated actor, by which other actors address this one. Throws InvalidCall. */
   constructor(by: Sends, behavior: AnyBehavior, self: AnyRef) {
@@ -154,8 +161,9 @@ export class RecordedActor {
     const { core, cell, behavior } = this.#recording
     this.#recording.origin = at.time
     return this.#turn({ method: 'started', args: [], asked: false }, at, ctx => {
-      cell.init = init
+      this.#setInit(init)
       cell.state = newStateOf(cell)()
+      this.#findAddedFields(() => plainOf(behavior, cell.state))
       // It is never sampled, as all replicas must do the same.
       core.firstStates.check(cell)
       return behavior.started?.(ctx, 'spawned')
@@ -254,7 +262,14 @@ export class RecordedActor {
     const shape = shapeOfState(cell)
     // What the behavior's `snapshot` returns keeps these, too.
     const bare = [...objectsIn(plain.state)].filter(one => isRecord(one) && Object.getPrototypeOf(one) === null)
-    return { ...plain, ...shape, ...(bare.length > 0 && { bare }), ...(shape?.getters && { init: cell.init }) }
+    const deleted = this.#added.deletedIn(plain.state)
+    return {
+      ...plain,
+      ...shape,
+      ...(bare.length > 0 && { bare }),
+      ...((shape?.getters !== undefined || this.#init === 'small') && { init: cell.init }),
+      ...(deleted.length > 0 && { deleted }),
+    }
   }
   #plain(): Omit<RecordedSnapshotWire, 'feed'> {
     const { cell, behavior, timers, watches, made, origin, recoveredAt, restoredAt } = this.#recording
@@ -281,9 +296,11 @@ export class RecordedActor {
     const { state, timers, watches, made, origin, feed, recoveredAt, restoredAt } = wire
     const recording = this.#recording
     const { core, cell } = recording
-    cell.init = wire.init
+    if ('init' in wire) this.#setInit(wire.init)
     cell.state = withShape(wire, () => this.#stateFrom(state, version), newStateOf(cell))
-    core.stateChecks.compareFields(cell)
+    // `upgrade` and `restore` may spread a constant, as `state()` may.
+    if (--cell.loaded!.statesUntilCheck < 0) core.firstStates.check(cell)
+    this.#findAddedFields(this.#newPlainState, wire.deleted ?? [])
     recording.timers.clear()
     recording.watches.clear()
     for (const [number, timer] of timers) recording.timers.set(number, timer)
@@ -299,6 +316,41 @@ export class RecordedActor {
         `it was written by version ${from} of '${name}', and this node runs version ${version}. State does not go back to older code: run version ${from} or later`,
       )
     return stateFrom(this.#recording.cell.loaded!, { version: upgrade === undefined ? version : from }, plain)
+  }
+
+  // ── fields that `state()` has gained ──────────────────────────────────────────────────────────────────────────
+
+  /** The fields that the restored state lacks. Pass them to `fill` on all replicas, before the next call. */
+  get missingDefaults(): readonly (readonly [path: readonly string[], value: unknown])[] {
+    return this.#added.defaults
+  }
+  /** Sets those of the fields that the state lacks. Throws if a hook throws. */
+  fill(defaults: readonly (readonly [path: readonly string[], value: unknown])[]): void {
+    try {
+      const wire = this.unseal(this.seal(this.snapshot())) as RecordedSnapshotWire
+      for (const field of defaults) setIfAbsent(wire.state, field)
+      this.restore(wire)
+    } finally {
+      this.#added.forget(defaults)
+    }
+  }
+  /** Passes on the init of a later spawn. It counts only if the snapshot has none. */
+  offerInit(init: unknown): void {
+    if (this.#init !== 'unknown') return
+    this.#setInit(init)
+    this.#findAddedFields(this.#newPlainState)
+  }
+  #setInit(init: unknown): void {
+    this.#recording.cell.init = init
+    this.#init = this.seal(init).bytes.length > MAX_STORED_INIT_BYTES ? 'large' : 'small'
+  }
+  #findAddedFields(newState: () => unknown, deleted?: readonly FieldPath[]): void {
+    const { cell, behavior } = this.#recording
+    this.#added.compare(() => plainOf(behavior, cell.state), newState, this.#copy, deleted)
+  }
+  readonly #newPlainState = (): unknown => {
+    const { cell, behavior } = this.#recording
+    return plainOf(behavior, this.#init === 'unknown' ? behavior.state(UNKNOWN_INIT as never) : newStateOf(cell)())
   }
 
   // ── hashes, which replicas compare ────────────────────────────────────────────────────────────────────────────
@@ -396,6 +448,11 @@ export class RecordedActor {
   }
   /** Copies a value for the actor's turns. */
   readonly #copy = <T>(value: T): T => this.#recording.core.copyFor(value, this.#recording.cell) as T
+}
+
+function setIfAbsent(state: unknown, [path, value]: FieldDefault): void {
+  const holder = valueAt(state, path.slice(0, -1))
+  if (isRecord(holder) && !Object.hasOwn(holder, path.at(-1)!)) setField(holder, path.at(-1)!, value)
 }
 
 /**

@@ -137,7 +137,7 @@ export class ClientRequests {
     const before = this.#pending.get(this.#keyed.get(key) ?? 0) as ClientRequest | undefined
     const isOther = before !== undefined && (before.client.id !== client.id || before.number !== number)
     const decision = keyed.decide({ key, age, digest, softDigest }, this.#deps.replica.logTime(this.#deps.port.now()))
-    const answer = decision.action === 'refuse' ? this.#deps.machine.seal({ error: decision.error }) : keyed.get(key)
+    const answer = decision.action === 'refuse' ? this.#deps.machine.seal({ error: decision.error }) : keyed.find(key)
     const id = this.add(client, 'call', number, session, key, answer)
     // make the client retry: a call with this key may be in progress, here or under an earlier leader
     if (isOther || this.#deps.replica.isCatchingUp) return this.reply(id, { kind: 'full' })

@@ -4,7 +4,7 @@
 // Invariant: a decided command may stay on disk forever, so no tag or field here changes its name or meaning. A new
 // kind of command gets a new tag.
 import type { AnyRef } from '@troupe/actors'
-import type { Answered } from '@troupe/actors/hosting'
+import type { Answered, RecordedActor } from '@troupe/actors/hosting'
 
 export type Command =
   /** Creates the behavior's state. Does nothing if the state exists. */
@@ -27,7 +27,14 @@ export type Command =
        * 8 ignores it.
        */
       digest?: string | undefined,
+      /** Set if the caller has chosen the key, which is then remembered for days. 0.8.0 ignores it. */
+      isChosen?: boolean,
     ]
+  /**
+   * Gives the fields that `state()` has gained their defaults. A replica of 0.8.0 skips it, fails the next checksum, and
+   * fetches the leader's state.
+   */
+  | readonly ['fill', defaults: RecordedActor['missingDefaults']]
   /** A tell that may be resent. Numbers grow for each sender `from`, so the group can drop duplicates. */
   | readonly [
       'once',

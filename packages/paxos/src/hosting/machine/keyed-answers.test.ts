@@ -37,3 +37,36 @@ test('a reply that comes later is there for whoever asks again, until it is forg
   answers.expire(300_001)
   expect([answers.deferredReply(7), answers.get('a')]).toEqual([undefined, undefined])
 })
+test('a chosen key is remembered for 7 days, also in snapshots, and any other for 5 minutes', () => {
+  const WEEK_MS = 7 * 86_400_000
+  const before = new KeyedAnswers()
+  before.add('chosen', 0, answer(1), 7, 'one', true)
+  before.add('made up', 0, answer(1), undefined)
+  before.expire(300_001)
+  const answers = new KeyedAnswers()
+  answers.restore(before.stored())
+  const actionAt = (now: number, key: string, digest?: string): string => {
+    answers.expire(now)
+    return answers.decide({ key, age: undefined, digest }, now).action
+  }
+  answers.settle(7, () => answer(2))
+  expect([actionAt(WEEK_MS, 'chosen'), actionAt(WEEK_MS, 'chosen', 'two'), actionAt(WEEK_MS, 'made up')]).toEqual([
+    'replay',
+    'refuse',
+    'run',
+  ])
+  // The log of an earlier release may have the key again, and must replay as it ran.
+  expect([answers.find('chosen'), answers.deferredReply(7), answers.get('chosen')]).toEqual([
+    answer(2),
+    answer(2),
+    undefined,
+  ])
+  expect([actionAt(WEEK_MS + 1, 'chosen'), answers.stored()]).toEqual(['run', undefined])
+})
+test('a chosen key whose answer finds no room is refused for days, and does not run again', () => {
+  const answers = new KeyedAnswers()
+  for (let n = 0; n < 25_000; n++) answers.add(`${n}`, n, answer(1), undefined, undefined, true)
+  answers.expire(86_400_000)
+  const actions = ['0', '24999', 'new'].map(key => answers.decide({ key, age: undefined }, 86_400_000).action)
+  expect(actions).toEqual(['refuse', 'replay', 'run'])
+})

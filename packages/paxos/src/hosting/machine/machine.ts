@@ -64,6 +64,8 @@ const DEFERRED_REPLY_RETENTION_MS = 3_600_000
  * duplicates. It exceeds any count of tells that the saved state may have missed.
  */
 const TELLS_SKIPPED = 2 ** 32
+/** The name under which checksums list an entry that fills in defaults. */
+const FILL_TURN = '~fill'
 
 export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly #make: () => RecordedActor
@@ -179,7 +181,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       this.keyed.expire(at.time)
       if (this.#checksums.delete(sealed)) return this.#sealAnswer({ value: undefined })
       command = this.#actor.unseal(sealed) as Command
-      if (command[0] === 'call' && command.length > 5) return this.#applyOnce(command[5]!, command[6], command)
+      if (command[0] === 'call' && command.length > 5) return this.#applyOnce(command)
       answer = this.#apply(command, this.#at)
     } catch (error) {
       // the error becomes the reply; if another replica can deserialize the command, checksums reveal the divergence
@@ -191,14 +193,15 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   /**
    * Applies a call at most once per idempotency key. A call that was refused without running does not use up its key.
    */
-  #applyOnce(key: string, digest: string | undefined, command: Command): Sealed {
+  #applyOnce(command: Extract<Command, readonly ['call', ...unknown[]]>): Sealed {
+    const [key, digest, isChosen] = [command[5]!, command[6], command[7]]
     const known = this.keyed.get(key)
     if (known !== undefined) return known
     const answer = this.#apply(command, this.#at)
     const sealed = this.#sealAnswer(answer)
     if ('error' in answer && (answer.error as { ran?: string }).ran === 'no') return sealed
     const replyNumber = 'late' in answer ? answer.late : undefined
-    this.keyed.add(key, this.#at.time, sealed, replyNumber, digest)
+    this.keyed.add(key, this.#at.time, sealed, replyNumber, digest, isChosen)
     const deferred = this.deferredReplies.get(replyNumber ?? 0) // the handler may have given its deferred reply in the same turn
     if (deferred !== undefined) this.keyed.settle(replyNumber!, () => this.#sealAnswer(deferred))
     return sealed
@@ -206,12 +209,19 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   #apply(command: Command, at: { time: number; seed: number }): CallResult {
     switch (command[0]) {
       case 'begin': {
-        if (this.#hasBegun) return { value: false }
+        if (this.#hasBegun) {
+          this.#actor.offerInit(command[1])
+          return { value: false }
+        }
         const { answer } = this.#recordOutcome(this.#actor.begin(command[1], at))
         if ('error' in answer) this.#resetActor(this.#key)
         else this.#hasBegun = true
         return 'error' in answer ? answer : { value: true }
       }
+      case 'fill':
+        this.onTurn?.(FILL_TURN, command[1].length)
+        this.#actor.fill(command[1])
+        return { value: undefined }
       case 'key':
         this.#setKey(command[1])
         return { value: undefined }

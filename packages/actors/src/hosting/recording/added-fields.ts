@@ -1,0 +1,59 @@
+// Finds the fields that `state()` has gained since a replicated actor's snapshot was made.
+//
+// Invariants:
+// - Replicas may run different code, so each may find other fields. Only a log entry changes the state.
+// - A snapshot lists the fields that handlers have deleted, which are therefore not taken for new ones.
+import { type FieldPath, type Fields, fieldsOf, missingFields, valueAt } from '../../core/values/fields.ts'
+
+/** A field that a state lacks, and its value in a new state. It is stored in logs. */
+export type FieldDefault = readonly [path: FieldPath, value: unknown]
+
+/** Stands in for an init that is not known. A `state()` that reads it throws, and so does a copy of it. */
+export const UNKNOWN_INIT: unknown = new Proxy(() => {}, {
+  get() {
+    throw new TypeError('the init is not known')
+  },
+})
+
+export class AddedFields {
+  /** The fields of a new state. Undefined if this code cannot make one. */
+  #fields: Fields | undefined = undefined
+  #deleted: readonly FieldPath[] = []
+  defaults: readonly FieldDefault[] = []
+
+  /**
+   * Compares a state with a new one, both as plain data. Finds nothing if a callback throws. `deleted` is from the
+   * state's snapshot.
+   */
+  compare(state: () => unknown, newState: () => unknown, copy: <T>(value: T) => T, deleted = this.#deleted): void {
+    this.#deleted = deleted
+    try {
+      const fresh = newState()
+      this.#fields = fieldsOf(fresh)
+      const added = except(missingFields(this.#fields, state()), deleted).filter(path => !isGetter(fresh, path))
+      this.defaults = added.map(path => [path, copy(valueAt(fresh, path))])
+    } catch {
+      this.#fields = undefined
+      this.defaults = []
+    }
+  }
+  /** Called when these defaults have been applied. A `restore` hook may have dropped them, so none is offered again. */
+  forget(applied: readonly FieldDefault[]): void {
+    const open = new Set(except(pathsOf(this.defaults), pathsOf(applied)))
+    this.defaults = this.defaults.filter(([path]) => open.has(path))
+  }
+  deletedIn(state: unknown): readonly FieldPath[] {
+    return this.#fields === undefined
+      ? this.#deleted
+      : except(missingFields(this.#fields, state), pathsOf(this.defaults))
+  }
+}
+
+const pathsOf = (defaults: readonly FieldDefault[]): FieldPath[] => defaults.map(([path]) => path)
+const isGetter = (state: unknown, path: FieldPath): boolean =>
+  Object.getOwnPropertyDescriptor(valueAt(state, path.slice(0, -1)), path.at(-1)!)?.get !== undefined
+
+function except(paths: readonly FieldPath[] | undefined, others: readonly FieldPath[]): FieldPath[] {
+  const excluded = new Set(others.map(path => JSON.stringify(path)))
+  return (paths ?? []).filter(path => !excluded.has(JSON.stringify(path)))
+}
