@@ -1,5 +1,5 @@
 // A replicated actor's next leader resends the unconfirmed tells. One table: what each host makes of them.
-import { behavior, pool, type Ref, type System } from '@troupe/actors'
+import { after, behavior, pool, type Ref, Refusal, select, type System } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
@@ -55,6 +55,31 @@ test.for(Object.entries(HOSTS))("%s handles each tell once, although the leader'
     for (const to of sinks) expect(await to.ask.ids()).toEqual(sent)
   }),
 )
+
+test('a persistent actor gets the tells that were in its mailbox when its node was killed', () =>
+  simulateNodes(1, async cluster => {
+    const system = cluster.system('c')
+    const slow = behavior(import.meta, {
+      name: 'slow sink',
+      state: () => ({ ids: [] as number[] }),
+      handlers: {
+        async note(ctx, id: number) {
+          await select({ done: after(200) })
+          if (id === 2) throw new Refusal('not that one')
+          ctx.state.ids.push(id)
+        },
+        ids: ctx => ctx.state.ids,
+      },
+    })
+    const sinks = keysOf((await system.spawn(sharded(persistent(slow), { shards: 6 }))) as never)
+    await Promise.all(sinks.map(to => to.ask.ids()))
+    const ref = await system.spawn(replicated(source, inMemory))
+    await Promise.all([1, 2, 3, 4].map(() => ref.ask.send(sinks)))
+    await system.sleep(300)
+    cluster.kill('a')
+    await system.sleep(20_000)
+    for (const to of sinks) expect(await to.ask.ids()).toEqual([1, 3, 4])
+  }))
 
 test('senders whose names are too long for a key, and end alike, are told apart', () =>
   simulate(1, async system => {

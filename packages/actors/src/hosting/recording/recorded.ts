@@ -5,10 +5,10 @@ import { ActorRef } from '../../core/actors/ref.ts'
 import { namesOf, findLocalSource } from '../../core/behaviors/by-name.ts'
 import { receiver, type Sends } from '../host.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import { type RoutedCall, writeCall } from '../../core/actors/call.ts'
+import { readCall, type RoutedCall, writeCall } from '../../core/actors/call.ts'
 import { ROUTE_ONCE, RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ValueHasher } from '../../core/actors/value-hash.ts'
-import { handlerIn } from '../../core/behaviors/built-in.ts'
+import { handlerIn, ONCE } from '../../core/behaviors/built-in.ts'
 import { Sealed as SealedValue, sealedBy, unsealed } from '../../core/values/sealed.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { AnyBehavior } from '../../api/behavior.ts'
@@ -104,7 +104,8 @@ export async function spawnRoot<B extends AnyBehavior>(
  * Sends a tell that the receiver handles once, even if it is repeated or the receiver has moved. `from` names the
  * logical sender, for which several replicas may send, and `number` is that sender's increasing sequence number. For a
  * group with `routeOnce`, the returned promise settles when the router has replied. A group without it gets a tell with
- * an idempotency key if it takes one, and so does a persistent actor. For other refs, `ready()` confirms delivery.
+ * an idempotency key if it takes one. So does a persistent actor, for which the promise settles like an ask, after the
+ * commit. For other refs, `ready()` confirms delivery.
  */
 export function tellOnce(
   to: AnyRef,
@@ -116,7 +117,9 @@ export function tellOnce(
   const ref: unknown = to
   if (ref instanceof RoutedRef) {
     const [outer, ...rest] = asRepeatable(ref, from, number, { handler: method, args })
-    return ref.tellOnce(from, number, outer, rest)
+    if (!ref.protocol.isPersistent || outer !== ONCE) return ref.tellOnce(from, number, outer, rest)
+    // The tell goes as an ask, which is answered after its commit.
+    return (ref.with({ deadline: Infinity }) as RoutedRef).askCall(readCall(outer, rest)).then(() => {})
   }
   if (ref instanceof ActorRef) {
     ;(ref.address.core as HostingThread).calls.once(

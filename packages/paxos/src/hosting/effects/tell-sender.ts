@@ -6,6 +6,7 @@
 // - A queue has one batch in flight, and repeats it until it is delivered.
 // - A replicated receiver gets a batch as one message, so it takes all of the batch or none.
 import {
+  ActorStopped,
   after,
   type AnyRef,
   type Context,
@@ -14,9 +15,10 @@ import {
   select,
   SystemClosed,
   ThreadLost,
+  type TroupeError,
 } from '@troupe/actors'
 import { deadLetter, type NumberedTell, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
-import { backoffMs, closing, targetOf } from '@troupe/actors/internal'
+import { backoffMs, closing, isPersistent, targetOf } from '@troupe/actors/internal'
 
 /**
  * The kind of a tell's target: a plain actor (`direct`), an actor addressed by key that is not replicated (`keyed`), or
@@ -38,6 +40,7 @@ interface Queue {
   done: Promise<void>
 }
 
+const TRANSIENT_ERRORS = [NodeLost, ThreadLost, MailboxFull, SystemClosed]
 const MAX_BATCH_TELLS = 1_024
 /** The delay before a failed batch is first resent. */
 const FIRST_RETRY_DELAY_MS = 50
@@ -138,6 +141,7 @@ export class TellSender {
       if (result.status === 'fulfilled') return []
       const error = result.reason as Error
       const item = tells[at]!
+      if (isPersistent(item.to)) return this.#mustResendToStore(item, error) ? [{ one: item, error }] : []
       if (!(error instanceof NodeLost || error instanceof ThreadLost)) return [{ one: item, error }]
       // the target actor was lost and may have handled the tell; its replacement cannot detect a duplicate, so do not
       // resend
@@ -145,6 +149,15 @@ export class TellSender {
       if (!this.#signal.aborted) deadLetter(this.#ctx, item.to.id, item.tell[1], 'lost', { detail, ran: 'unknown' })
       return []
     })
+  }
+  /** A persistent receiver knows a repeat. One that has refused the tell, or cannot run it, must not hold up the queue. */
+  #mustResendToStore({ to, tell }: Addressed, error: Error): boolean {
+    const hasStopped = error instanceof ActorStopped && error.cause === undefined
+    if (hasStopped || TRANSIENT_ERRORS.some(kind => error instanceof kind && error.ran !== 'yes')) return true
+    const { ran = 'unknown' } = error as Partial<TroupeError>
+    if (ran !== 'yes' && !this.#signal.aborted)
+      deadLetter(this.#ctx, to.id, tell[1], 'lost', { detail: error.message, ran })
+    return false
   }
   #tell({ to, tell: [number, method, args] }: Addressed): Promise<void> | undefined {
     return tellOnce(to, this.#from, number, method, args)
