@@ -25,6 +25,14 @@ export {
 } from './hosting/detached.ts'
 export { maintainIndex, openStoreFor, persistentName } from './hosting/hosted.ts'
 export {
+  admitFollowers,
+  adoptTimers,
+  type FollowerWire,
+  followersToShare,
+  takeTimers,
+  type TimerData,
+} from './hosting/keys/key-handover.ts'
+export {
   cachedLookup,
   forwardsToKey,
   keyForwarderOf,
@@ -51,7 +59,7 @@ export {
 export { type StateShape, withShape } from './core/actors/state-shape.ts'
 export { ownGroup } from './hosting/keys/own-group.ts'
 export { servesKey } from './hosting/keys/served-key.ts'
-export { isPersistent, sinceStateLoss } from './hosting/keys/state-loss.ts'
+export { earlierLeases, isPersistent, reportLeases } from './hosting/keys/state-loss.ts'
 export { unsealReceived } from './hosting/large-values.ts'
 export {
   FLUSH,

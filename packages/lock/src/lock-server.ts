@@ -9,10 +9,18 @@
 // - A restarted server has no requests. Its tokens start at the wall clock in ms × 65,536, above all earlier tokens,
 //   and it grants nothing until all earlier leases have ended.
 // - A server that was restored, or recovered from one disk, behaves like a restarted one, as it may have lost grants.
-//   So does the server of a key that starts soon after the loss of a node or thread.
+//   A server that follows another under its name or key waits for that one's leases.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
 import { declareTraits } from '@troupe/actors/hosting'
-import { checkOptions, isPersistent, ownCodec, recoveredAt, restoredAt, sinceStateLoss } from '@troupe/actors/internal'
+import {
+  checkOptions,
+  earlierLeases,
+  isPersistent,
+  ownCodec,
+  recoveredAt,
+  reportLeases,
+  restoredAt,
+} from '@troupe/actors/internal'
 import { lockInspection } from './inspection.ts'
 import {
   Busy,
@@ -50,8 +58,8 @@ export interface LockServerOptions {
    */
   most?: number
   /**
-   * Set it if an earlier server of the same locks may have ended with its process. The server then grants nothing for
-   * `longest` ms, until the old leases are over.
+   * Makes the server grant nothing for `longest` ms. Set it if it replaces a server that the cluster cannot know: one
+   * with another name or none, or one that has ended with all nodes.
    * @default `false`
    */
   quiet?: boolean
@@ -151,13 +159,27 @@ export const lockServer = behavior(import.meta, {
   }),
   started(ctx, why) {
     if (isPersistent(ctx.self)) ctx.state.isPersistent = true
-    if (why === 'moved') return
     const { longest, quiet, table } = ctx.state
+    reportLeases(ctx, longest, false)
+    if (why === 'moved') return
     if (why === 'spawned' && table.counter > 0n) return resumeStored(ctx)
-    const quietMs = why === 'spawned' && !quiet ? longest - sinceStateLoss(ctx) : longest
-    const quietUntil = quietMs > 0 ? ctx.elapsed() + quietMs : 0
-    ctx.state.table = new LockTable({ counter: counterAt(ctx.now()), most: table.most, quietUntil })
-    if (why !== 'spawned') reportQuiet(ctx, 'has restarted without its locks')
+    const begin = (earlierMs: number): void => {
+      const quietMs = Math.max(earlierMs, why === 'spawned' && !quiet ? 0 : longest)
+      const quietUntil = quietMs > 0 ? ctx.elapsed() + quietMs : 0
+      ctx.state.table = new LockTable({ counter: counterAt(ctx.now()), most: table.most, quietUntil })
+      if (why !== 'spawned') reportQuiet(ctx, 'has restarted without its locks')
+      else if (!quiet && ctx.key === undefined) reportQuiet(ctx, 'replaces another of its name')
+    }
+    const earlierMs = earlierLeases(ctx, longest)
+    return typeof earlierMs === 'number' ? begin(earlierMs) : earlierMs.then(begin)
+  },
+  stopping(ctx, why) {
+    // after a fault the server may restart, and grant again
+    if (why !== 'stopped') return
+    const { requests, quietUntil } = ctx.state.table
+    const held = requests.values().filter(({ granted }) => granted !== undefined)
+    const until = held.reduce((latest, { due }) => Math.max(latest, due), quietUntil)
+    reportLeases(ctx, Math.max(0, Math.ceil(until - ctx.elapsed())), true)
   },
   handlers: {
     /**

@@ -65,6 +65,7 @@ type ClusterRequest =
   | 'standIn'
   | 'retires'
   | 'nameMoved'
+  | 'earlierLeases'
   | RegistryOperation
 /** The calls that a process sends to the name registry. */
 export type RegistryOperation = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'
@@ -76,6 +77,7 @@ type ClusterNotice =
   | 'downHeard'
   | 'goneBefore'
   | 'lostBefore'
+  | 'leaseReport'
   | 'forgotNodes'
   | 'present'
   | 'allPresent'

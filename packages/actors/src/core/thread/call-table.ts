@@ -35,6 +35,7 @@ const NAMES = [
   'stageInputs', 'stageAtWork', 'stageStalled', 'endService',
   'probeCycle', 'breakCycle', 'passOver',
   'channelSenders',
+  'leaseReport', 'earlierLeases',
 ] as const
 export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES

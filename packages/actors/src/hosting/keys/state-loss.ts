@@ -1,20 +1,34 @@
-// Tells the actor of a key whether it may replace one that was lost. A host starts such an actor like a new one, since
-// the record of its keys is lost with them.
+// Tells a lock server for how long the leases of an earlier one, with its name or its key, can still run.
 //
-// Invariant: the answer errs towards a loss: any lost node or thread counts, whichever keys it had.
+// Invariant: keys are too many to report their starts. So for a key any lost node or thread counts, whichever keys it had.
 import type { AnyRef } from '../../api/ref.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
 
-/**
- * Returns the ms since an earlier actor of the caller's key may have been lost with its node or thread, as far as this
- * thread knows. Returns Infinity if the caller has no key, or is persistent or replicated.
- */
-export function sinceStateLoss(ctx: Sends): number {
+/** Returns the caller's key or name. Undefined if it has neither, or if a store or a log keeps its leases. */
+function nameOf({ extra }: Cell): string | undefined {
+  if (extra === undefined || extra.recorded !== undefined || extra.transactions !== undefined) return undefined
+  return extra.as?.id ?? extra.name
+}
+
+/** Returns for how many ms the leases of the caller's predecessors can run. `longest` is its own longest lease. */
+export function earlierLeases(ctx: Sends, longest: number): number | Promise<number> {
   const { core, cell } = receiver(ctx)
-  const extra = cell?.extra
-  if (extra?.as === undefined || extra.recorded !== undefined || extra.transactions !== undefined) return Infinity
-  return core.platform.now() - core.takeover.lastLossAt
+  const name = nameOf(cell!)
+  if (name === undefined) return 0
+  const lostMs = cell!.extra!.as === undefined ? 0 : core.takeover.lastLossAt + longest - core.platform.now()
+  const args = [name, cell!.address.id, longest] as const
+  if (core.platform.thread === 0) return Math.max(lostMs, core.nodes.leaseServers.succeed(...args))
+  const answer = core.noted(core.calls.ask(0, 'earlierLeases', args), 'the main thread')
+  return answer.then(ms => Math.max(lostMs, ms as number))
+}
+/** Tells all nodes that the caller grants leases of up to `ms`, or that it has ended with leases that run for `ms`. */
+export function reportLeases(ctx: Sends, ms: number, hasEnded: boolean): void {
+  const { core, cell } = receiver(ctx)
+  const name = nameOf(cell!)
+  if (name !== undefined && (cell!.extra!.as === undefined || (hasEnded && ms > 0)))
+    core.nodes.leaseServers.report(name, cell!.address.id, ms, hasEnded)
 }
 
 /** True if the ref leads to a key whose state is in the store. Such a state holds no open reply, and no plain actor's ref. */

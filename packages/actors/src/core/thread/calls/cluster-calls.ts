@@ -1,5 +1,6 @@
 // The control calls that follow nodes as they join, leave and fail.
 import { Drain } from '../../cluster/drain.ts'
+import type { LeaseReport } from '../../cluster/lease-servers.ts'
 import { encodeList, leftBehind } from '../../cluster/left-behind.ts'
 import type { DrainOrder } from '../../cluster/remaining-work.ts'
 import type { NodeInfo } from '../../peers/node-settings.ts'
@@ -71,6 +72,12 @@ export const clusterCalls = {
   ),
   /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
   lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
+  leaseReport: byAll(['text', 'text', 'number', 'flag'], (core, report: LeaseReport) =>
+    core.nodes.leaseServers.note(...report),
+  ),
+  earlierLeases: byNode((core, args: [name: string, successor: string, longest: number]) =>
+    core.nodes.leaseServers.succeed(...args),
+  ),
   checkEndedNodes: byHub((core, [ids]: [string[]]) => checkEndedNodes(core, ids)),
   /** The sender has forgotten these nodes, and needs another answer if it asks about their loss again. */
   forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
