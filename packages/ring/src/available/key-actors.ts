@@ -6,7 +6,11 @@
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
 import { holdMessage, keyed, slotOf } from '@troupe/actors/hosting'
 import {
+  admitFollowers,
+  adoptTimers,
   clock,
+  type FollowerWire,
+  followersToShare,
   isEnding,
   isWorking,
   keyGate,
@@ -15,9 +19,11 @@ import {
   setServedElsewhere,
   stopIfIdle,
   stopIfRenewable,
+  takeTimers,
+  type TimerData,
 } from '@troupe/actors/internal'
 import type { UntypedRef } from '../sharding/keys/keyed-actor.ts'
-import { replicaActor } from './replica-actor.ts'
+import { AFTER_START, replicaActor } from './replica-actor.ts'
 import { availableProxy } from './available-proxy.ts'
 import type { AvailableSettings } from './settings.ts'
 
@@ -28,6 +34,7 @@ interface KeyActor {
   readonly ref: UntypedRef
   /** When the actor last received a message or was found working, in ms by `clock`. */
   usedAt: number
+  readonly spawnedAt: number
   /** True if a message has come since the last `endDisplaced`. */
   wasCalled: boolean
   /** The messages held for the key's next actor while this one stops. */
@@ -39,6 +46,13 @@ interface KeyActor {
  * gate, which keeps a long backlog out of the heap.
  */
 const MAX_HELD = 1_024
+/**
+ * Calls can reach a key's new copy just before its followers do. So those get the past events of an actor that is
+ * younger than this. An older one has emitted them when it last served the key.
+ */
+const REPLAY_AGE_MS = 3_000
+/** How long the followers from another copy wait for the key's actor. By then they have subscribed here themselves. */
+const INHERITED_TIMEOUT_MS = 600_000
 
 export class KeyActors {
   readonly #ctx: HostContext
@@ -48,6 +62,8 @@ export class KeyActors {
   readonly #actors = new Map<string, KeyActor>()
   /** The number of actors, by shard. */
   readonly #counts = new Map<number, number>()
+  /** The followers from other copies, for keys that have no actor here yet. It must not start before its state is here. */
+  readonly #inherited = new Map<string, { readonly followers: readonly FollowerWire[]; readonly at: number }>()
   #isClosed = false
 
   constructor(ctx: HostContext, scope: LastingScope, inner: AnyBehavior, settings: AvailableSettings) {
@@ -89,8 +105,10 @@ export class KeyActors {
       as,
       pinned: true,
     }) as unknown as UntypedRef
-    const actor: KeyActor = { ref, usedAt: clock(ctx), wasCalled: true, held: undefined }
+    const actor: KeyActor = { ref, usedAt: clock(ctx), spawnedAt: clock(ctx), wasCalled: true, held: undefined }
     this.#actors.set(key, actor)
+    const inherited = this.#inherited.get(key)
+    if (this.#inherited.delete(key)) this.inheritFollowers(key, inherited!.followers)
     keyGate(ctx, this.#settings.group).release(key) // a merge may start the actor, and later messages must not overtake
     this.#count(key, 1)
     ctx.watch(ref, 'ended', key, ref.id)
@@ -126,7 +144,7 @@ export class KeyActors {
   /** Takes over the actors that have moved with the host, which still watches them. */
   adopt(refs: ReadonlyMap<string, UntypedRef>): void {
     for (const [key, ref] of refs) {
-      this.#actors.set(key, { ref, usedAt: clock(this.#scope), wasCalled: true, held: undefined })
+      this.#actors.set(key, { ref, usedAt: clock(this.#scope), spawnedAt: -Infinity, wasCalled: true, held: undefined })
       this.#count(key, 1)
       // An actor that started as the host left is still on the old thread. Its key's messages are held until it ends.
       if (isEnding(this.#scope, ref)) void ref.stop({ drain: true }).catch(() => {})
@@ -147,6 +165,39 @@ export class KeyActors {
     for (const [key, { ref }] of this.#actors)
       if (shard === undefined || slotOf(key, this.#settings.shards) === shard)
         refreshLiveAnswers(this.#scope, ref, true)
+  }
+
+  /** Yields the followers of each key that `heirOf` gives another host for, unless that host has been told of them. */
+  *followersToShare<Host extends { readonly id: string }>(
+    heirOf: (shard: number) => Host | undefined,
+  ): Iterable<[Host, key: string, FollowerWire[]]> {
+    for (const [key, { ref }] of this.#actors) {
+      const heir = heirOf(slotOf(key, this.#settings.shards))
+      const followers = heir === undefined ? [] : followersToShare(this.#scope, ref, heir.id)
+      if (followers.length > 0) yield [heir!, key, followers]
+    }
+  }
+  inheritFollowers(key: string, followers: readonly FollowerWire[]): void {
+    const [actor, now] = [this.#actors.get(key), clock(this.#scope)]
+    if (actor !== undefined && this.#acceptsMessages(actor))
+      admitFollowers(this.#scope, actor.ref, followers, now - actor.spawnedAt < REPLAY_AGE_MS)
+    else
+      this.#inherited.set(key, { followers: [...(this.#inherited.get(key)?.followers ?? []), ...followers], at: now })
+  }
+
+  /** Cancels and yields the timers that calls have set for the keys of these shards. */
+  *takeTimers(shards: ReadonlySet<number>): Iterable<[key: string, TimerData[]]> {
+    for (const [key, { ref }] of this.#actors) {
+      const timers = shards.has(slotOf(key, this.#settings.shards)) ? takeTimers(this.#scope, ref) : []
+      if (timers.length > 0) yield [key, timers]
+    }
+  }
+  inheritTimers(key: string, timers: readonly TimerData[]): void {
+    this.send(key, ref => {
+      const adopt = (): void => adoptTimers(this.#scope, ref, timers)
+      // An actor that cannot start reports that itself.
+      void ref.with({ deadline: Infinity }).ask[AFTER_START]!().then(adopt, adopt)
+    })
   }
 
   /** Stops the actor of a key, after the messages that are held for it. The key's state remains. */
@@ -181,8 +232,9 @@ export class KeyActors {
   }
   endIdle(isServedElsewhere: (shard: number) => boolean): void {
     const { idle, shards } = this.#settings
-    if (idle === Infinity) return
     const now = clock(this.#scope)
+    for (const [key, { at }] of this.#inherited) if (now - at > INHERITED_TIMEOUT_MS) this.#inherited.delete(key)
+    if (idle === Infinity) return
     for (const [key, actor] of this.#actors) {
       setServedElsewhere(this.#scope, actor.ref, isServedElsewhere(slotOf(key, shards)))
       if (isWorking(this.#scope, actor.ref)) actor.usedAt = now

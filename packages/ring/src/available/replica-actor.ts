@@ -47,6 +47,9 @@ export interface ReplicaActorHost extends TurnHost {
  */
 export const Behind = refusal<{ lost: boolean }>('behind')
 
+/** The method that does nothing but answer once the `started` hook has ended. */
+export const AFTER_START = '~after start'
+
 /** How long a session call or a quorum read waits for this replica to fetch changes that other replicas have. */
 const CATCH_UP_TIMEOUT_MS = 1_000
 /** How often a waiting session call checks whether its changes have arrived. */
@@ -114,7 +117,7 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
           if (hostOf(ctx) !== undefined) return runHook(ctx, () => stopping(ctx, why))
         },
       }),
-      handlers: Object.fromEntries([...wrappedHandlers, ...builtInHandlers]),
+      handlers: Object.fromEntries([...wrappedHandlers, ...builtInHandlers, [AFTER_START, () => {}]]),
       ...(options && { options }),
       ...(mailbox && { mailbox }),
       ...(supervision && { supervision }),

@@ -205,7 +205,9 @@ export class ReplicaGroup implements ReplicaActorHost {
       greetPeers: () => this.#peers.greet(),
       reportOf: (node, shard) => this.#peers.reportOf(node, shard),
     })
-    return this.#resignation.poll()
+    const mayStop = this.#resignation.poll()
+    if (mayStop) this.router.handOverTimers()
+    return mayStop
   }
   /** Resigns for good if `name` is this node. Removes another node only if it is not there to resign. */
   decommission(name: string): void {
@@ -464,6 +466,8 @@ export class ReplicaGroup implements ReplicaActorHost {
     }
     if (!this.isPaused) {
       this.actors.endIdle(shard => this.router.isServedElsewhere(shard))
+      this.router.shareFollowers()
+      this.router.handOverTimers()
       this.router.handOverGoroutines()
       this.router.reportServed()
     }

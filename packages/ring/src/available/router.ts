@@ -5,8 +5,9 @@
 // Invariants:
 // - Messages for a shard keep going to the same node until the preferred owner has caught up with it. So callers do not
 //   see an older state when a node comes back.
-// - Events are not replicated. A node that has run calls tells the next one that serves their shard, whose followers may
-//   have missed events.
+// - Events are not replicated. A node that has run calls tells the next one that serves their shard, whose pages and
+//   programs may have missed events.
+// - Actors that follow a key are named to its preferred owner before calls go there, and hear both copies for a while.
 import {
   ActorStopped,
   after,
@@ -19,7 +20,7 @@ import {
   SystemClosed,
 } from '@troupe/actors'
 import { detached, readCall, remainingTime, slotOf, rulesOf, sites } from '@troupe/actors/hosting'
-import { clock, FLUSH, type LastingScope } from '@troupe/actors/internal'
+import { clock, FLUSH, type FollowerWire, type LastingScope, supports, type TimerData } from '@troupe/actors/internal'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { copyOf, covers, type VersionVector } from '../mergeable/version-vector.ts'
@@ -83,6 +84,10 @@ const MAX_HOPS = 2
 const TO_SOURCE = MAX_HOPS + 1
 /** The method by which a node reports that it has run calls for the key's shard. */
 const SERVED = '~served'
+/** The method by which a node names the actors that follow a key. */
+const FOLLOWERS = '~followers'
+/** The method by which a node passes a key's timers on. It is routed like a call. */
+const TIMERS = '~timers'
 /** How the id of an actor that follows for gateways begins. Its reads go where its subscriptions go. */
 const LISTENER = '~listener#'
 /** How often a router that its host has left behind checks the nodes of its remaining calls. */
@@ -135,7 +140,33 @@ export class Router {
     for (let shard = 0; shard < this.#host.settings.shards; shard++) this.#choose(shard)
     for (const call of this.#calls)
       if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#retry(call)
+    this.shareFollowers()
     this.reportServed()
+  }
+  /** Tells the nodes that serve this node's keys, or are about to, which actors follow them. */
+  shareFollowers(): void {
+    const hosts = this.#heirs()
+    if (hosts.size === 0) return
+    const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#preferred(shard))
+    for (const [heir, key, followers] of this.#actors.followersToShare(heirOf))
+      heir.tell.run(MAX_HOPS, key, FOLLOWERS, followers)
+  }
+  /** Passes the timers that calls have set to the nodes that serve their keys now. */
+  handOverTimers(): void {
+    const [hosts, { shards }] = [this.#heirs(), this.#host.settings]
+    const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#routes.get(shard)!)
+    const displaced = new Set(this.#displacedShards().filter(shard => heirOf(shard) !== undefined))
+    if (displaced.size === 0) return
+    for (const [key, timers] of this.#actors.takeTimers(displaced))
+      heirOf(slotOf(key, shards))!.tell.run(MAX_HOPS, key, TIMERS, timers)
+  }
+  /** The hosts of the other nodes that take followers and timers, by node. */
+  #heirs(): Map<string, Ref<RoutedCalls> | undefined> {
+    const able = sites(this.#scope).filter(({ self, release }) => !self && supports(release, 'keyHandover'))
+    return new Map(able.map(({ name }) => [name, this.#host.hostAt(name)]))
+  }
+  #preferred(shard: number): string {
+    return this.#pendingRoutes.get(shard)?.to ?? this.#routes.get(shard) ?? this.#host.node
   }
   /** Reports the shards that this node has run calls for to the nodes that serve them now. */
   reportServed(): void {
@@ -166,9 +197,7 @@ export class Router {
   /** Lets the goroutines that `started` has begun follow their keys, once another node serves those. */
   handOverGoroutines(): void {
     const { shards } = this.#host.settings
-    const displaced = new Set(
-      Array.from({ length: shards }, (_, shard) => shard).filter(shard => this.#isDisplaced(shard)),
-    )
+    const displaced = new Set(this.#displacedShards())
     if (displaced.size === 0) return
     for (const key of this.#actors.endDisplaced(displaced))
       this.#host.hostAt(this.#routes.get(slotOf(key, shards))!)!.tell.run(MAX_HOPS, key, FLUSH)
@@ -178,9 +207,15 @@ export class Router {
     const to = this.#routes.get(shard)
     return to !== undefined && to !== this.#host.node && this.#host.hostAt(to) !== undefined
   }
+  #displacedShards(): number[] {
+    return Array.from({ length: this.#host.settings.shards }, (_, shard) => shard).filter(shard =>
+      this.#isDisplaced(shard),
+    )
+  }
   #isDisplaced(shard: number): boolean {
     if (this.#actors.countIn(shard) === 0 || !this.isServedElsewhere(shard)) return false
     const { node, settings } = this.#host
+    if (this.#preferred(shard) === node) return false
     // `merged` and local reads run on every owner
     if (settings.merged === undefined && settings.copies !== Infinity) return true
     const { nodes, owners } = this.#host.reach(shard)
@@ -231,6 +266,7 @@ export class Router {
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
     if (method === SERVED) return this.#takeReport(key)
+    if (method === FOLLOWERS) return this.#actors.inheritFollowers(key, args[0] as FollowerWire[])
     const handler = method.startsWith('~') ? readCall(method, args).handler : method
     const owner = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(ctx, key, handler)
     const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
@@ -239,6 +275,7 @@ export class Router {
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
     const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
     if (peer === undefined) {
+      if (method === TIMERS) return this.#actors.inheritTimers(key, args[0] as TimerData[])
       if (readonly !== true && !handler.startsWith('~')) this.#served.set(slotOf(key, this.#host.settings.shards), key)
       return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, args))
     }

@@ -14,8 +14,15 @@ import type { Identity } from '../actors/caller.ts'
 import { GONE, HEARD, STORE } from '../behaviors/built-in.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
-import { type ResumePoint, newGeneration, History, type FeedEvent, parseEventId } from './history.ts'
-import type { ActorFeed } from '../turns/actor-feed.ts'
+import {
+  type ResumePoint,
+  newGeneration,
+  History,
+  type FeedEvent,
+  MAX_RETAINED_EVENTS,
+  parseEventId,
+} from './history.ts'
+import type { ActorFeed, FollowerWire } from '../turns/actor-feed.ts'
 import { announce } from './presence.ts'
 import { watch } from '../supervision/death-watch.ts'
 import type { Turn } from '../turns/turn.ts'
@@ -94,6 +101,8 @@ interface Follower {
   echo: number
   /** True if a renewal shows that the follower missed a "state changed" notice, so the notice is sent again. */
   isStale: boolean
+  /** For an available key: the other copy that has been told of this follower. */
+  sharedWith?: string | undefined
 }
 interface PendingChange {
   readonly turn: Turn | undefined
@@ -347,6 +356,7 @@ export class Feed implements ActorFeed {
       if (isListener(ref)) ctx.watch(ref, GONE)
     }
     if (begin === true) {
+      follower.sharedWith = undefined
       const staying = new Map(here)
       for (const number of follower.here.keys()) if (!staying.has(number)) this.#leave(follower, number)
     } else if (after !== undefined && armed === true) follower.isStale = !this.#armed.has(follower)
@@ -367,6 +377,22 @@ export class Feed implements ActorFeed {
   /** Adds an actor ahead of its request, which waits in the mailbox. It gets all events that are committed from now on. */
   admit(ref: ActorRef, token: number): void {
     if (!this.#followers.has(keyOf(ref, token))) this.#add(ref, token).lastSent = this.history.last
+  }
+  /** Adds the followers of another copy of the key. With `replays`, the new ones get the retained events. */
+  inherit(followers: readonly FollowerWire[], replays: boolean): void {
+    const { number } = this.history.since(replays ? MAX_RETAINED_EVENTS : 0)
+    for (const [ref, token] of followers) {
+      if (this.#followers.has(keyOf(ref, token))) continue
+      const follower = this.#add(ref.bound(this.#cell), token)
+      follower.lastSent = number
+      this.#due.add(follower)
+    }
+    if (this.#cell.status === 'running' && this.#unsent.length === 0) this.publish()
+  }
+  shareActors(to: string): FollowerWire[] {
+    const untold = [...this.#followers.values()].filter(one => !isListener(one.ref) && one.sharedWith !== to)
+    for (const follower of untold) follower.sharedWith = to
+    return untold.map(({ ref, token }) => [ref, token])
   }
   unfollow(ref: ActorRef, token: number): void {
     this.#drop(keyOf(ref, token))

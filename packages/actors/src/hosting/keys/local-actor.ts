@@ -36,7 +36,7 @@ export function refreshLiveAnswers(by: Sends, ref: AnyRef, hasMissedEvents = fal
   localCell(by, ref)?.extra?.feed?.onChangedElsewhere(hasMissedEvents)
 }
 
-function localCell(by: Sends, ref: AnyRef): Cell | undefined {
+export function localCell(by: Sends, ref: AnyRef): Cell | undefined {
   const { directory, routes } = receiver(by).core
   return directory.at(routes.of((ref as unknown as ActorRef).address))
 }
