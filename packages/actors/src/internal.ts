@@ -83,6 +83,7 @@ export {
 } from './hosting/nodes/data-hosts.ts'
 export { reportMajority } from './hosting/nodes/group-majority.ts'
 export {
+  checkSucceeds,
   isDrained,
   isMember,
   isStoppingAll,

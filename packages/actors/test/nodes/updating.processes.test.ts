@@ -1,6 +1,7 @@
 // A cluster of two ages: this process runs the older program, and two others the newer.
 import { join } from 'node:path'
-import { createSystem, node, type System, UnknownMethod } from '@troupe/actors'
+import { behavior, createSystem, node, type System, UnknownMethod } from '@troupe/actors'
+import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ProcessCluster, TestProcess } from '../../../../test/harness/processes.ts'
 import { cleaner, extended, raised, silent } from '../fixtures/updates/older.ts'
@@ -58,6 +59,13 @@ test('one without an upgrade stays, and says why', async () => {
     ),
   })
   expect(await ref.ask.add(1)).toBe(6)
+})
+
+test('a raised version without an upgrade is not spawned while a node runs the older one', async () => {
+  const ahead = behavior(import.meta, { name: 'behind', version: 2, state: () => 0, handlers: {} })
+  const refusal = /version 2 of 'behind' has no upgrade.*version 1 would end with node [bc]/
+  await expect(system.spawn(ahead)).rejects.toThrow(refusal)
+  await expect(system.spawn(sharded(ahead))).rejects.toThrow(refusal)
 })
 
 test('what is spawned on a newer node runs its code', async () => {

@@ -1,6 +1,7 @@
 // The services that `ctx` and a system need from their thread.
 //
 // Invariant: every thread is a Core (core/thread/core.ts), which implements this interface. So the cast below is safe.
+import type { NodeInfo } from '../peers/node-settings.ts'
 import type { Address } from '../actors/address.ts'
 import type { KeyedRefs } from '../actors/keyed-ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
@@ -31,7 +32,7 @@ export interface ContextThread extends GoroutineThread {
   readonly names: GoroutineThread['names'] & {
     find(behavior: BehaviorValue, name: string): Promise<Address | undefined>
   }
-  readonly nodes: GoroutineThread['nodes'] & { spawnedOn(thread: number): void }
+  readonly nodes: GoroutineThread['nodes'] & { readonly hosting: readonly NodeInfo[]; spawnedOn(thread: number): void }
   readonly calls: GoroutineThread['calls'] & {
     /**
      * Spawns an actor or goroutine on a thread. Settles when the actor has started, or the goroutine has ended. Throws

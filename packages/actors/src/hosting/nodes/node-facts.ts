@@ -1,7 +1,10 @@
 // What a host needs to know of the nodes before it moves data between them. All of it is read from this thread's view.
+import type { AnyBehavior } from '../../api/behavior.ts'
 import { findLocalSource } from '../../core/behaviors/by-name.ts'
 import { BehaviorUnavailable } from '../../core/errors.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
+import type { BehaviorValue } from '../../core/behaviors/definition.ts'
+import { checkUpgradable } from '../../core/supervision/drain-targets.ts'
 import { receiver, type Sends } from '../host.ts'
 
 /** Returns the names of the hosting nodes whose programs have imported a behavior of this name. Loads no module. */
@@ -36,4 +39,9 @@ export function plannedNodes(by: Sends): number {
 export function isMember(by: Sends, id: string): boolean {
   const { nodes, threadIds } = receiver(by).core
   return id === threadIds.self || nodes.others.some(node => node.id === id)
+}
+
+/** Throws InvalidCall if another node runs an older version of the behavior, and this one has no `upgrade`. */
+export function checkSucceeds(by: Sends, behavior: AnyBehavior): void {
+  checkUpgradable(behavior as unknown as BehaviorValue, receiver(by).core.nodes)
 }
