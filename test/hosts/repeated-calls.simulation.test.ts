@@ -203,7 +203,7 @@ describe.each(Object.entries(WITH_KEYS))('%s', (host, open) => {
       await system.sleep(pause / 2)
       await to.ask.put(0) // only a write makes a replicated actor forget old keys
       await system.sleep(pause)
-      const isForgotten = pause > 300_000 && !host.includes('persistent')
+      const isForgotten = pause > 300_000 && !/persistent|replicated/.test(host)
       expect([await run.ask.result(), await to.ask.sum()]).toEqual([isForgotten ? 'in-doubt' : 5, 5])
     }),
   )
@@ -250,6 +250,21 @@ test('it keeps a key that the client has made up for 5 minutes', async () => {
   const key = '3735928559-195948557-4277009102-48879123'
   expect(await sumsAfter(throughDoor(''), key, [290_000, 20_000])).toEqual([5, 5, 10])
 })
+
+test.each(WAYS)('a replicated actor keeps a chosen key beyond 5 minutes: %s', (_, way) =>
+  withTill(WITH_KEYS.replicated, async (system, to) => {
+    await (
+      await way(system, to)
+    )(['2031-05-17-4711', 'put', 5])
+    await system.sleep(400_000)
+    await to.ask.put(0) // only a write makes it forget old keys
+    await (
+      await way(system, to)
+    )(['2031-05-17-4711', 'put', 5])
+    await system.sleep(100)
+    expect(await to.ask.sum()).toBe(5)
+  }),
+)
 
 test('an empty Idempotency-Key is no key', () =>
   withTill(WITH_KEYS.replicated, async (system, to) => {
