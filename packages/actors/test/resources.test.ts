@@ -112,7 +112,9 @@ test.each([
     await (await on(sim, 1)).ask.use()
     const startedAt = sim.now()
     await sim.close(options)
-    expect(Math.abs(sim.now() - startedAt - limitMs)).toBeLessThan(100)
+    // Each round trip of the close's earlier stages takes some simulated ms.
+    expect(sim.now() - startedAt).toBeGreaterThan(limitMs - 100)
+    expect(sim.now() - startedAt).toBeLessThan(limitMs + 250)
     expect(history).toEqual(['closed other 1'])
     expect(lines).toMatchObject([{ actor: 'resource db', level: 'error', text: expect.stringContaining('left open') }])
   })

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { WorkflowContext } from './context.ts'
 import { Execution, type RunFacts } from './execution.ts'
-import { timelineQuery } from './journal/journal.ts'
+import { type Journal, timelineQuery } from './journal/journal.ts'
 import { timelineSchema } from './schemas.ts'
 import { workflow } from './workflow.ts'
 
@@ -11,7 +11,9 @@ const run = async (): Promise<void> => {}
 const child = workflow(import.meta, { name: 'checked child', input: timelineSchema, run })
 
 function newContext(): Promise<Ctx> {
-  return new Promise(resolve => new Execution({} as RunFacts).start(async ctx => resolve(ctx), undefined))
+  const facts = { replayedGlobals: { beginReaction() {} } } as RunFacts
+  const journal = { ended: [], open: [] } as unknown as Journal
+  return new Promise(resolve => new Execution(facts).start(async ctx => resolve(ctx), journal))
 }
 
 test.each<[object, string]>([
@@ -50,8 +52,8 @@ test.each<[string, (ctx: Ctx) => unknown]>([
 
 test('the options of a timeline, from a ref and from a door', () => {
   expect(() => timelineQuery({ after: -1 })).toThrow('after is -1')
-  expect(() => timelineQuery({ limit: 1_001 })).toThrow('from 1 to 1000')
+  expect(() => timelineQuery({ limit: 0 })).toThrow('limit is 0')
   const check = (value: unknown): unknown => timelineSchema['~standard'].validate(value)
-  for (const value of [undefined, { after: 2, limit: 1_000 }]) expect(check(value)).toEqual({ value })
+  for (const value of [undefined, { after: 2, limit: 5_000 }]) expect(check(value)).toEqual({ value })
   for (const value of [7, { values: true }, { after: 0.5 }, { limit: 0 }]) expect(check(value)).toHaveProperty('issues')
 })

@@ -12,7 +12,7 @@ function open() {
     if (!names.includes(name)) names.push(name)
     return names.indexOf(name)
   }
-  const limits = { capacity: 10, bytes: 100 }
+  const limits = { capacity: 10, bytes: 100, paced: { capacity: 10, bytes: 100 } }
   const stateChecks: BehaviorThread['stateChecks'] = { readonlyHandler: (_behavior, _name, unchecked) => unchecked }
   return { platform: { methods: { intern } }, limits, stateChecks, feeds: { methods: [] } } as unknown as BehaviorThread
 }
