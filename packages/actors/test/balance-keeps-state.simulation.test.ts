@@ -4,7 +4,7 @@
 import { type BalancePolicy, type Events, thread } from '@troupe/actors'
 import { simulate } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
-import { fragile, guarded, restoring } from './fixtures/fragile.ts'
+import { bare, fragile, guarded, restoring } from './fixtures/fragile.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 2)
 /** At this latency a simulated turn is a long one. */
@@ -21,7 +21,8 @@ describe.each([
   ['rounds', { every: 100, policy: allToSecondHost }, 1],
 ] as const)('%s', (kind, balance, latency) => {
   test.each([
-    ['leave a dictionary without a prototype', fragile, false],
+    ['leave a sealed dictionary', fragile, false],
+    ['move a dictionary without a prototype', bare, true],
     ['leave one inside a wrapper', guarded(fragile, false), false],
     ["leave a wrapper's own, around a behavior with restore", guarded(restoring, true), false],
     ['move one that restore makes again', restoring, true],
@@ -47,7 +48,7 @@ describe.each([
     }
     expect(moves > 0).toBe(mayMove)
     expect(failures.length > 0).toBe(kind === 'rounds' && !mayMove)
-    for (const { error } of failures) expect(String(error)).toContain('holds an object without a prototype')
+    for (const { error } of failures) expect(String(error)).toContain('holds a frozen or sealed object')
   })
 })
 
@@ -55,7 +56,7 @@ test('a move that a program asks for keeps an object without a prototype', () =>
   simulate(
     1,
     async sim => {
-      const ref = await sim.spawn(fragile, undefined, ON_FIRST_HOST)
+      const ref = await sim.spawn(bare, undefined, ON_FIRST_HOST)
       await ref.move(thread(2))
       expect(await ref.ask.isIntact()).toBe(true)
     },

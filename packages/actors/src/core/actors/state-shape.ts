@@ -1,5 +1,5 @@
-// Lets a copy of a state act as the original does. A message turns a getter into its value, gives each object a
-// prototype, and leaves out the options of refs. So a state travels with a list of these, by which they are put back.
+// Lets a copy of a state act as the original does. A message turns a getter into its value and leaves out the options
+// of refs, and a log gives each object a prototype. So a state travels with a list of these, by which they are put back.
 //
 // Invariants:
 // - A shape is serialized in one value with its state. That keeps shared references, so its lists point into the copy.

@@ -73,7 +73,7 @@ export class CarriedKeys {
   /** Serializes and suspends the shard's quiet keys. Throws if one of them cannot move. */
   board(to: number): CarriedKeysWire | undefined {
     const [core, loaded] = [threadOf(this.#shard), this.#loaded]
-    const seal = (plain: unknown): Sealed => sealedBy(core, plain)
+    const seal = (plain: unknown): Sealed => sealedBy(core, plain, 'message')
     const [keys, states]: [string[], Sealed[]] = [[], []]
     let room = Math.min(MAX_CARRIED_BYTES, core.limits.snapshot)
     carriedBy.set(this.#shard, this.cells)

@@ -201,9 +201,9 @@ describe('what stays behind', () => {
     expect(reads).toBe(1)
   })
 
-  test('holes arrive as undefined, an object without a prototype as a plain one', () => {
+  test('holes arrive as undefined, and an object without a prototype has none', () => {
     expect(Object.keys(copy(Object.assign(new Array<number>(3), { 0: 1, 2: 3 })))).toEqual(['0', '1', '2'])
-    expect(Object.getPrototypeOf(copy(Object.create(null)))).toBe(Object.prototype)
+    expect(Object.getPrototypeOf(copy(Object.create(null)))).toBe(null)
   })
 
   test('keys that name something on a prototype are ordinary keys', () => {

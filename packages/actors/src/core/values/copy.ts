@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - The copy and the frame codec yield equal values, and refuse the same ones (test/values.conformance.test.ts).
-// - Both drop symbol keys, non-enumerable properties, getters (the value is kept), null prototypes, frozenness, named
+// - Both drop symbol keys, non-enumerable properties, getters (the value is kept), frozenness, named
 //   properties of byte arrays, and lastIndex. An array hole becomes undefined.
 // - Getters and codecs may start another copy in the middle of one. A busy Copier delegates that to a new one.
 
@@ -142,13 +142,13 @@ export class Copier extends Walk {
     const known = this.resultOf(value)
     if (known !== undefined) return known
     const prototype = Object.getPrototypeOf(value) as object | null
-    if (prototype === Object.prototype || prototype === null) return this.plain(value, value as Record<string, unknown>)
+    if (prototype === Object.prototype) return this.plain(value, value as Record<string, unknown>)
+    if (prototype === null) return this.plain(value, value as Record<string, unknown>, Object.create(null))
     if (prototype === Array.prototype && Array.isArray(value)) return this.array(value)
     return this.special(value, prototype)
   }
 
-  protected override plain(object: object, from: Record<string, unknown>): object {
-    const to: Record<string, unknown> = {}
+  protected override plain(object: object, from: Record<string, unknown>, to: Record<string, unknown> = {}): object {
     this.enter(object, to)
     const { depth } = this
     let bytes = OBJECT_BYTES

@@ -99,10 +99,14 @@ export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): u
 
 /**
  * Serializes a value now, for a reader that is not known yet. In a cluster, any node can decode it. Throws NotSendable.
+ * All releases must read the same value from a log or a disk, so only a message keeps an object without a prototype.
  */
-export function sealedBy(core: ValueThread, value: unknown): Sealed {
+export function sealedBy(core: ValueThread, value: unknown, use: 'stored' | 'message' = 'stored'): Sealed {
   const { codec, node } = core.platform
-  const { bytes, start, end, sealed: within = 0 } = node === undefined ? codec.borrow(value) : codec.borrowWire(value)
+  const isStored = use === 'stored'
+  const borrowed =
+    node === undefined ? codec.borrow(value, false, undefined, isStored) : codec.borrowWire(value, isStored)
+  const { bytes, start, end, sealed: within = 0 } = borrowed
   return new Sealed(copyBytes(bytes, start, end), within + 1)
 }
 export function unsealed(to: ValueReceiver, bytes: Uint8Array): unknown {

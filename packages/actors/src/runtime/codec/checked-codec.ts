@@ -10,11 +10,11 @@ import { MAX_KEPT_BYTES } from './tokens.ts'
 const POISON = 0xc1
 
 export class CheckedCodec extends Codec {
-  override borrow(value: unknown, shares?: boolean, apart?: object[]): Borrowed {
-    return lend(super.borrow(value, shares, apart))
+  override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): Borrowed {
+    return lend(super.borrow(value, shares, apart, isStored))
   }
-  override borrowWire(value: unknown): Borrowed {
-    return lend(super.borrowWire(value))
+  override borrowWire(value: unknown, isStored?: boolean): Borrowed {
+    return lend(super.borrowWire(value, isStored))
   }
   override borrowShort(list: readonly unknown[]): Borrowed | undefined {
     const short = super.borrowShort(list)

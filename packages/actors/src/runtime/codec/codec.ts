@@ -77,11 +77,11 @@ export class Codec {
   }
 
   /** Like `pack`, but makes no copy. Returns offsets instead of a view, which would cost a fifth of a small frame's time. */
-  borrow(value: unknown, shares = false, apart?: object[]): Borrowed {
+  borrow(value: unknown, shares = false, apart?: object[], isStored = false): Borrowed {
     if (this.#primitive(value)) return this.#packed
     if (typeof value === 'string' && isPlainText(value)) return this.#encoder.tree(value)
     return this.#encoder.tokens(
-      this.#treeEncoder.encodeTree(value, undefined, shares ? this.sharing : undefined, apart),
+      this.#treeEncoder.encodeTree(value, undefined, shares ? this.sharing : undefined, apart, isStored),
     )
   }
 
@@ -120,8 +120,8 @@ export class Codec {
     return toOwned(this.borrowWire(value))
   }
   /** Like `packWire`, but makes no copy. */
-  borrowWire(value: unknown): Borrowed {
-    return this.#primitive(value) ? this.#packed : this.#wire!.pack(value)
+  borrowWire(value: unknown, isStored = false): Borrowed {
+    return this.#primitive(value) ? this.#packed : this.#wire!.pack(value, isStored)
   }
   /** Validates an encoded value that another node has sent as plain bytes. Throws BadFrame. */
   validate(bytes: Uint8Array): void {

@@ -20,6 +20,7 @@ import {
   BIG,
   ENTRIES,
   ESCAPED,
+  isBareObject,
   isMark,
   isNamedArray,
   KIND,
@@ -28,6 +29,7 @@ import {
   NATIVE,
   ODD_STRING,
   SHARED,
+  textOf,
 } from './marks.ts'
 import type { Sharing } from '../../core/platform.ts'
 
@@ -137,7 +139,7 @@ export class TreeDecoder {
 
   #entries(node: unknown[]): object {
     if (isNamedArray(node)) return this.#named(node)
-    const object = {}
+    const object: object = isBareObject(node) ? Object.create(null) : {}
     this.#objects.push(object)
     for (let i = 1; i < node.length; i += 2) setField(object, this.value(node[i]) as string, this.value(node[i + 1]))
     return object
@@ -172,12 +174,6 @@ export class TreeDecoder {
 /** Returns the bytes that a SHARED mark refers to. */
 export function sharedBytes([, , id, offset, length]: unknown[], sharing: Sharing): Uint8Array {
   return new Uint8Array(sharing.bufferOf(id as number), offset as number, length as number)
-}
-
-/** Reads a string from a raw tree node before the tree is decoded. Returns '' if the node is not a string. */
-function textOf(part: unknown): string {
-  if (Array.isArray(part) && part[0] === ODD_STRING) return JSON.parse(part[1] as string) as string
-  return typeof part === 'string' ? part : ''
 }
 
 function nativeForTag(tag: string): Native {

@@ -51,6 +51,7 @@ export class TreeEncoder extends Walk {
   #tokens = NO_TOKENS
   #sharing: Sharing | undefined = undefined
   #apart: object[] | undefined = undefined
+  #isStored = false
   /**
    * The nesting depth of `Sealed` values (already serialized, and carried as bytes) in the value that was encoded last.
    */
@@ -76,10 +77,12 @@ export class TreeEncoder extends Walk {
 
   /**
    * Returns the tokens of `value`. Pass `fields` if it is a plain object that was already read. Without `sharing`, shared
-   * bytes are copied. Large byte arrays are added to `apart`, if it is given, instead of being encoded. Throws NotSendable.
+   * bytes are copied. Large byte arrays are added to `apart`, if it is given, instead of being encoded. With
+   * `isStored`, an object without a prototype is written as an ordinary one. Throws NotSendable.
    */
-  encodeTree(value: unknown, fields?: Fields, sharing?: Sharing, apart?: object[]): Tokens {
-    if (this.#tokens !== NO_TOKENS) return this.#encodeNested(value, fields, sharing)
+  encodeTree(value: unknown, fields?: Fields, sharing?: Sharing, apart?: object[], isStored = false): Tokens {
+    if (this.#tokens !== NO_TOKENS) return this.#encodeNested(value, fields, sharing, isStored)
+    this.#isStored = isStored
     this.#sharing = sharing
     this.#apart = apart
     const tokens = (this.#tokens = new Tokens())
@@ -100,9 +103,9 @@ export class TreeEncoder extends Walk {
   }
 
   /** Encodes a value reentrantly, when a getter or a user's codec sends a message during a walk. */
-  #encodeNested(value: unknown, fields: Fields | undefined, sharing: Sharing | undefined): Tokens {
+  #encodeNested(value: unknown, fields: Fields | undefined, sharing: Sharing | undefined, isStored: boolean): Tokens {
     const within = new TreeEncoder(this.#kinds, this.#from, this.#dialect)
-    const tokens = within.encodeTree(value, fields, sharing)
+    const tokens = within.encodeTree(value, fields, sharing, undefined, isStored)
     this.sealed = Math.max(this.sealed, within.sealed)
     this.needsScan ||= within.needsScan
     return tokens
@@ -143,7 +146,8 @@ export class TreeEncoder extends Walk {
     const known = this.resultOf(value)
     if (known !== undefined) return this.#mark(BACK_REFERENCE, known)
     const prototype = Object.getPrototypeOf(value) as object | null
-    if (prototype === Object.prototype || prototype === null) this.plain(value, value)
+    if (prototype === Object.prototype) this.plain(value, value)
+    else if (prototype === null) this.#bare(value)
     else if (prototype === Array.prototype && Array.isArray(value)) this.array(value)
     else this.special(value, prototype)
   }
@@ -164,6 +168,19 @@ export class TreeEncoder extends Walk {
       if (shape < 0) tokens.leaf(fields[i])
       this.#child(depth, fields[i] as string, fields[i + 1])
     }
+  }
+
+  /** Encodes an object without a prototype, in the form that `isBareObject` recognizes. */
+  #bare(from: object): void {
+    if (this.#isStored) return this.plain(from, from)
+    this.enter(from, this.count)
+    const { depth } = this
+    const fields = fieldsOf(from)
+    if (fields.length === 0) return this.#tokens.mark(ENTRIES, 0)
+    this.#tokens.mark(ENTRIES, 2 + fields.length)
+    this.#mark(ODD_STRING, JSON.stringify(fields[0]))
+    this.#tokens.leaf(null)
+    this.#entries(depth, fields)
   }
 
   /** Encodes fields as alternating keys and values. Each key is encoded like any other string. */

@@ -15,7 +15,6 @@ const buffer = new ArrayBuffer(8)
 const long = (): unknown[] => Array.from({ length: 100 }, (_, index) => index)
 
 test.each<[string, unknown]>([
-  ['an object without a prototype', Object.create(null)],
   ["a getter or setter 'total'", Object.defineProperty({}, 'total', { get: () => 1, enumerable: true })],
   ["a property 'x' that is not enumerable", Object.defineProperty(new Map(), 'x', { value: 1 })],
   ["a fixed property 'x'", Object.defineProperty({}, 'x', { value: 1, enumerable: true })],

@@ -1,5 +1,5 @@
 // Finds what a value would lose in the codec. The codec refuses what it cannot encode, but simplifies some things: a
-// getter becomes its value, and an object without a prototype an ordinary object. That is fine for a message, but not
+// getter becomes its value, and a frozen object an ordinary one. That is fine for a message, but not
 // for the state of an actor that the system moves automatically.
 //
 // Invariants:
@@ -49,8 +49,7 @@ class LossSearch {
     if (serializerOf(value) !== undefined || value instanceof TroupeError) return undefined
     if (!Object.isExtensible(value)) return 'a frozen or sealed object'
     const prototype = Object.getPrototypeOf(value) as object | null
-    if (prototype === null) return 'an object without a prototype'
-    if (prototype === Object.prototype) return this.#properties(value)
+    if (prototype === Object.prototype || prototype === null) return this.#properties(value)
     if (Array.isArray(value)) return this.#array(value)
     const native = nativeOf(value, prototype)
     if (native === undefined)

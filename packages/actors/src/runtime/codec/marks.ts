@@ -22,6 +22,21 @@ export const ENTRIES = '\0o'
 export function isNamedArray(entries: readonly unknown[]): boolean {
   return entries.length > 3 && entries[1] === 'length' && entries.at(-2) === 'length'
 }
+/**
+ * True if an ENTRIES mark encodes an object without a prototype. Such a mark is empty, or starts with a copy of its first
+ * key as an ODD_STRING, whose value the real one overwrites. So 0.8.0 reads an ordinary object with the same content.
+ */
+export function isBareObject(entries: readonly unknown[]): boolean {
+  return (
+    entries.length === 1 ||
+    (entries.length > 3 && Array.isArray(entries[1]) && textOf(entries[1]) === textOf(entries[3]))
+  )
+}
+/** Reads a string from a raw tree node before the tree is decoded. Returns '' if the node is not a string. */
+export function textOf(part: unknown): string {
+  if (Array.isArray(part) && part[0] === ODD_STRING) return JSON.parse(part[1] as string) as string
+  return typeof part === 'string' ? part : ''
+}
 /** ['\0z']: -0, which msgpackr would write as 0. */
 export const MINUS_ZERO = '\0z'
 /** ['\0u', json]: a string that would not survive UTF-8 unchanged (core/values/texts.ts). */

@@ -62,6 +62,12 @@ test.each<[string, unknown, unknown]>([
     Object.assign(['\0', 7], { total: 8 }),
     ['\0!', ['\0o', 'length', 2, '0', '\0', '1', 7, 'total', 8, 'length', 2]],
   ],
+  ['an empty object without a prototype: an object', Object.create(null), ['\0!', ['\0o']]],
+  [
+    'another one: an object whose first key is set twice',
+    { __proto__: null, length: 2 },
+    ['\0!', ['\0o', ['\0u', '"length"'], null, 'length', 2]],
+  ],
   [
     'a SuppressedError: an Error of that name, with both',
     withStack(new SuppressedError(1, 2, 'm')),
@@ -75,6 +81,28 @@ test.each<[string, unknown, unknown]>([
 ])('what an earlier release reads: %s', (_, value, tree) => {
   expect(written(value)).toEqual(tree)
 })
+
+test.for([[], [''], ['length'], ['__proto__', 'a'], ['\ufeffa'], ['\0', 'length'], ['b', '1']].map(keys => ({ keys })))(
+  'an object with the keys $keys keeps its prototype or the lack of one, unless it is stored',
+  ({ keys }) => {
+    const ordinary = Object.fromEntries(keys.map(key => [key, [key]]))
+    const bare: object = Object.setPrototypeOf({ ...ordinary }, null)
+    const value = [bare, ordinary, bare]
+    const local = codec.encode(value)
+    const ways = [() => codec.pack(value), () => codec.packWire(value), () => codec.transcode(local, 0, local.length)]
+    for (const way of ways) {
+      const { bytes, start, end } = way()
+      const made = decoded(bytes.slice(start, end)) as object[]
+      expect(made.map(one => Object.getPrototypeOf(one))).toEqual([null, Object.prototype, null])
+      expect(made.map(one => Object.entries(one))).toEqual(value.map(one => Object.entries(one)))
+      expect(made[2]).toBe(made[0])
+    }
+    const { bytes, start, end } = codec.borrowWire([bare], true)
+    const stored = Array.from(bytes.subarray(start, end))
+    const expected = codec.packWire([ordinary])
+    expect(stored).toEqual(Array.from(expected.bytes.subarray(expected.start, expected.end)))
+  },
+)
 
 test('an error of a class that only a later release has: an Error of its name', () => {
   const { bytes, start, end } = codec.packWire(new SuppressedError(1, 2, 'm'))

@@ -47,7 +47,7 @@ export class WireCodec {
   }
 
   /** Encodes a value for another node. The result is valid until the next call. Throws NotSendable. */
-  pack(value: unknown): Packed {
+  pack(value: unknown, isStored = false): Packed {
     const isPlain = typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
     const fields = isPlain ? fieldsOf(value) : undefined
     if (fields !== undefined) {
@@ -56,7 +56,7 @@ export class WireCodec {
       flat.end = writeFlatMap(fields, flat.bytes, flat.start)
       if (flat.end >= 0) return this.#finish(flat, false, 0)
     }
-    const tokens = this.#treeEncoder.encodeTree(value, fields)
+    const tokens = this.#treeEncoder.encodeTree(value, fields, undefined, undefined, isStored)
     const { sealed, needsScan } = this.#treeEncoder
     return this.#finish(this.#encoder.tokens(tokens), needsScan || sealed > MAX_SEALED_DEPTH, sealed)
   }
