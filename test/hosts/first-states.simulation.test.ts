@@ -1,5 +1,5 @@
-// Actors never share a part of their first state unnoticed, under any host.
-import { behavior, type Context, pool, wrapper } from '@troupe/actors'
+// Actors never share a part of their first state, under any host.
+import { behavior, pool, wrapper } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
@@ -13,13 +13,10 @@ function cartOf(more: object = {}): any {
     state: (owner?: unknown) => ({ ...empty, ...more, owner }),
     handlers: {
       add: ({ state }, item: string) => [state.items.push(item), state.byName.get('all')!.add(item).size],
-      count: ({ state }) => state.items.length,
-      clear: (ctx: Context) => void (ctx.state = { ...empty }),
     },
   })
 }
 const passing = wrapper(import.meta, { name: 'passing', state: () => 0, around: (_ctx, call, next) => next(call) })
-const SHARED = [expect.stringMatching(/same object as state\.items.*structuredClone/)]
 
 function warningsOf(
   run: (spawn: (what: unknown, init?: unknown) => Promise<any>) => Promise<unknown>,
@@ -69,24 +66,46 @@ test('a first state that holds a ref is copied', async () => {
   })
 })
 
-test('a shared part of a state that holds a function is reported once it changes', async () => {
-  const call = (method: string): Promise<string[]> =>
-    warningsOf(async spawn => {
-      const carts = await spawn(sharded(cartOf({ format: String }), { shards: 1 }))
-      for (const key of 'ab') await carts.at(key).ask[method]('pear')
-    })
-  expect([await call('count'), await call('add')]).toEqual([[], SHARED])
+const EXTRAS = {
+  function: { format: String },
+  instance: { url: new URL('https://example.com') },
+  'frozen object': { limits: Object.freeze({ items: 9 }) },
+  'long array': { table: Array.from({ length: 5_000 }, (_, at) => at) },
+}
+test.for(Object.entries(EXTRAS))('the data beside a %s is not shared', async ([, more]) => {
+  const warnings = await warningsOf(async spawn => {
+    const cart = cartOf(more)
+    for (const item of 'abc') expect(await (await spawn(cart)).ask.add(item)).toEqual([1, 1])
+  })
+  expect(warnings).toEqual([])
 })
 
-test('a constant that a handler has changed is reported when the next key gets it', async () => {
-  const warnings = await warningsOf(async spawn => {
-    const carts = await spawn(sharded(persistent(cartOf()), { shards: 1 }))
-    await carts.at('ann').ask.clear()
-    await carts.at('ann').ask.add('pear')
-    await carts.at('bob').ask.count()
-  })
-  expect(warnings).toEqual(SHARED)
-})
+test('a part that only late actors get is copied, too', () =>
+  warningsOf(async spawn => {
+    const late = { counts: new Uint8Array(1), since: new Date(0) }
+    const counter = behavior(import.meta, {
+      name: 'counter',
+      state: (at: number) => (at < 40 ? { counts: new Uint8Array(1), since: new Date(0) } : late),
+      handlers: { next: ({ state }) => [++state.counts[0]!, state.since.setTime(state.since.getTime() + 1)] },
+    })
+    for (let at = 0; at < 45; at++) expect(await (await spawn(counter, at)).ask.next()).toEqual([1, 1])
+  }))
+
+test('a function keeps the parts that state() has made, and a frozen object its identity', () =>
+  warningsOf(async spawn => {
+    const [NONE, empty] = [Object.freeze({}), { tags: [] as string[] }]
+    const list = behavior(import.meta, {
+      name: 'list',
+      state() {
+        const items: string[] = []
+        return { ...empty, items, owner: NONE, push: (item: string) => items.push(item) }
+      },
+      handlers: {
+        add: ({ state }) => [state.push('a'), state.items.length, state.tags.push('a'), state.owner === NONE],
+      },
+    })
+    for (let at = 0; at < 3; at++) expect(await (await spawn(list)).ask.add()).toEqual([1, 1, 1, true])
+  }))
 
 test('replicas get copies', async () => {
   const warnings = await warningsOf(async spawn => {

@@ -197,6 +197,25 @@ test.for([
   }),
 )
 
+function withVariable(): State {
+  const prices: number[] = []
+  return {
+    prices,
+    rate: 2,
+    get total() {
+      return sum(prices) * this['rate']
+    },
+  }
+}
+test('a move refuses a getter that reads both this and a variable of state()', () =>
+  play(async sim => {
+    const handlers = { add: ({ state }: Context<State>) => (state['prices'].push(1), state['total']) }
+    const [ref, copy] = await move(sim, () => cartWith({ name: 'mixed', state: withVariable, handlers }))
+    expect(await ref.ask.add()).toBe(2)
+    await expect(copy()).rejects.toThrow('state.total is a getter that reads a variable of state()')
+    expect(await ref.ask.add()).toBe(4)
+  }))
+
 test('a flat state keeps its getter through checkpoints', () =>
   play(async sim => {
     const state = (): State => ({

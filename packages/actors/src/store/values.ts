@@ -29,7 +29,7 @@ const MAX_SHOWN_STEPS = 24
  * a cycle, or a small graph that expands to a huge text, is left to the encoder, which stops at its limits.
  */
 const MAX_PLAIN_DEPTH = 16
-const MAX_PLAIN_VALUES = 2_000
+const MAX_PLAIN_VALUES = 200_000
 /** What `JSON.stringify` writes for a NUL and for half a surrogate pair. */
 const ESCAPED_NON_TEXT = /\\u(?:0000|d[89a-f])/
 

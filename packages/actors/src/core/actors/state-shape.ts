@@ -11,6 +11,7 @@ import { formatKey, ownCodec } from '../values/sendable.ts'
 import { plainOptionsOf } from './ref-options.ts'
 import type { ActorRef, AskLimits } from './ref.ts'
 import { StateSurvey } from './state-survey.ts'
+import { ValueHasher } from './value-hash.ts'
 
 /** What a state has that a message would lose. It is sent and stored, so its names are fixed. */
 export interface StateShape {
@@ -46,8 +47,11 @@ export function getterPathsOf(survey: StateSurvey, fresh: unknown): FieldPath[] 
     const refusal = (what: string): NotSendable => new NotSendable(survey.pathOf(holder) + formatKey(name), what)
     const path = survey.fieldPathOf(holder)?.concat(name)
     if (path === undefined) throw refusal('a getter inside an array, a Map or a Set')
-    if (getterAt(fresh, path) === undefined) throw refusal('a getter or setter that state() does not define')
+    const getter = getterAt(fresh, path)
+    if (getter === undefined) throw refusal('a getter or setter that state() does not define')
     if (!readsThis(holder, name)) throw refusal("a getter that does not read the state through 'this'")
+    if (!readsTheSame(holder, name, getter))
+      throw refusal("a getter that reads a variable of state() instead of 'this'")
     return path
   })
 }
@@ -57,6 +61,12 @@ function readsThis(holder: object, name: string): boolean {
   const noteAnyTrap = new Proxy({}, { get: () => void (isRead = true) })
   Reflect.get(holder, name, new Proxy(holder, noteAnyTrap))
   return isRead
+}
+/** True if the getter of a new state returns for `holder` what its own does. One that reads a clock cannot be compared. */
+function readsTheSame(holder: object, name: string, fresh: PropertyDescriptor): boolean {
+  const hashOf = (value: unknown): number => new ValueHasher(undefined).hash(value)
+  const own = hashOf(Reflect.get(holder, name))
+  return own === hashOf(fresh.get!.call(holder)) || own !== hashOf(Reflect.get(holder, name))
 }
 
 export function getterAt(state: unknown, path: FieldPath): PropertyDescriptor | undefined {

@@ -24,11 +24,12 @@ export function copiedParts(behavior: BehaviorValue, state: unknown): unknown {
 
 /** True if a plain object has no getter and no hidden property. */
 export function hasOnlyFields(object: object): boolean {
-  for (const key of Reflect.ownKeys(object)) {
+  // These two lists take much less time than the one of `Reflect.ownKeys`.
+  for (const key of Object.getOwnPropertyNames(object)) {
     const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key)!
-    if (typeof key === 'symbol' || !enumerable || writable === undefined) return false
+    if (!enumerable || writable === undefined) return false
   }
-  return true
+  return Object.getOwnPropertySymbols(object).length === 0
 }
 
 export class StateSurvey {
@@ -64,9 +65,10 @@ export class StateSurvey {
     }
     if (Object.getPrototypeOf(object) === null) this.bare.push(object)
     const children: unknown[] = []
-    for (const key of Reflect.ownKeys(object)) {
+    const symbol = Object.getOwnPropertySymbols(object)[0]
+    if (symbol !== undefined) throw new NotSendable(`${this.pathOf(object)}[${String(symbol)}]`, 'a hidden property')
+    for (const key of Object.getOwnPropertyNames(object)) {
       const property = Object.getOwnPropertyDescriptor(object, key)!
-      if (typeof key === 'symbol') throw new NotSendable(`${this.pathOf(object)}[${String(key)}]`, 'a hidden property')
       if (!property.enumerable) throw new NotSendable(this.pathOf(object) + formatKey(key), 'a hidden property')
       if (property.writable === undefined) this.getters.push([object, key])
       else if (typeof property.value === 'object') children.push(property.value)

@@ -12,6 +12,7 @@ import { inMessage } from '../actors/display-names.ts'
 import { noteCutHolder } from '../channels/moves/holders.ts'
 import { failDroppedSenders } from '../channels/moves/kept-senders.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
+import { unshareState } from '../turns/first-states.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
 import { type OnFault, type Started, stateOf, type Stopping, type Supervision } from '../behaviors/definition.ts'
@@ -100,7 +101,7 @@ function begin(cell: Cell, why: Started): void {
         `the state of '${behavior.name}' is a promise; return the state itself, and do asynchronous work in started()`,
       )
     }
-    if (--cell.loaded!.statesUntilCheck < 0) core.firstStates.check(cell)
+    unshareState(cell)
   } catch (error) {
     return startFailed(cell, why, error)
   } finally {

@@ -1,76 +1,60 @@
-// Lists the objects of a state that can be changed, each with its present content, so that a later change shows.
+// Reads and copies the parts of a state: its plain objects, arrays, maps, sets, dates and bytes.
 //
-// Invariant: it calls no getter, and does not look into an instance of a class.
+// Invariant: it calls no getter of an object, and looks into no instance of a class and no frozen object.
 import { isRecord } from './fields.ts'
-import { formatKey } from './sendable.ts'
+import { partsOf } from './names.ts'
+import { localPrototypeOf, nativeOf } from './natives.ts'
+import { MAX_HOLES } from './walk.ts'
 
-/** What lies beyond so many values of a state is not listed, as that would hold up its thread. */
-const MAX_VALUES = 2_000
-const CONTAINERS = new Set(['Array', 'Map', 'Set', 'Date'])
-
-export interface StatePart {
-  readonly object: object
-  /** Such as `state.items`. */
-  readonly path: string
-  /** The object's own keys and values, in turn. */
-  readonly values: readonly unknown[]
+/** Returns a new object with the same items, or undefined if the object is no part. */
+export function shallowCopy(object: object): object | undefined {
+  if (Object.isFrozen(object)) return undefined
+  const prototype = Object.getPrototypeOf(object) as object | null
+  if (isRecord(object)) return Object.create(prototype, Object.getOwnPropertyDescriptors(object)) as object
+  if (localPrototypeOf(prototype) === Array.prototype) return copyOfArray(object as unknown[])
+  const native = nativeOf(object, prototype)
+  if (native?.name === 'Map') return new Map(object as Map<unknown, unknown>)
+  if (native?.name === 'Set') return new Set(object as Set<unknown>)
+  const isBytes = ArrayBuffer.isView(object) && !(object.buffer instanceof SharedArrayBuffer)
+  return native?.deep === false && (isBytes || native.name === 'Date') ? native.copy(object) : undefined
+}
+/** A sparse array, and one with named properties, count as instances. */
+function copyOfArray(array: unknown[]): unknown[] | undefined {
+  const parts = partsOf(array, MAX_HOLES)
+  return parts === undefined || parts.named !== undefined ? undefined : array.slice()
 }
 
-/**
- * `isPlain` is true if the list is complete, and the state has nothing that a copy would lose, such as a function.
- * `isValue` names the instances whose copies act as they do.
- */
-export function partsOf(
-  state: unknown,
-  isValue: (object: object) => boolean,
-): { parts: StatePart[]; isPlain: boolean } {
-  const parts: StatePart[] = []
-  let isPlain = true
-  let room = MAX_VALUES
-  // A map visits what is added while it is iterated.
-  const paths = new Map(isPrimitive(state) ? [] : [[state as object, 'state']])
-  for (const [object, path] of paths) {
-    const values = contentOf(object, room)
-    isPlain &&= values !== undefined || isValue(object)
-    if (values === undefined) continue
-    room -= values.length
-    if (isRecord(object) && !isOrdinary(object, values.length / 2)) isPlain = false
-    // A frozen constant may be compared by its identity.
-    if (Object.isFrozen(object)) isPlain = false
-    else parts.push({ object, path, values })
-    values.forEach((value, at) => {
-      if (isPrimitive(value) || paths.has(value as object)) return
-      paths.set(value as object, path + (isRecord(object) ? formatKey(String(values[at - (at % 2)])) : '[…]'))
+/** Replaces each item of a part by what `replace` returns. A getter or setter is passed as a function. */
+export function replaceItems(part: object, replace: (item: unknown) => unknown): void {
+  if (Array.isArray(part)) {
+    return part.forEach((item: unknown, at) => {
+      const value = replace(item)
+      if (!Object.is(value, item)) part[at] = value
     })
   }
-  return { parts, isPlain }
-}
-
-export function hasChanged({ object, values }: StatePart): boolean {
-  const now = contentOf(object, values.length)
-  return now?.length !== values.length || now.some((value, at) => !Object.is(value, values[at]))
-}
-
-/** False if a copy would gain a prototype, or lose a property that is not enumerable. */
-const isOrdinary = (record: object, keyCount: number): boolean =>
-  Object.getPrototypeOf(record) !== null && Object.keys(record).length === keyCount
-
-const isPrimitive = (value: unknown): boolean => Object(value) !== value && typeof value !== 'symbol'
-
-/** Returns undefined for what is no container, or has more than `limit` items. A getter stands for its value. */
-function contentOf(object: object, limit: number): unknown[] | undefined {
-  if (isRecord(object)) {
-    const keys = Reflect.ownKeys(object)
-    if (keys.length > limit) return undefined
-    return keys.flatMap(key => {
-      const field: { get?: unknown; value?: unknown } = Object.getOwnPropertyDescriptor(object, key)!
-      return [key, field.get ?? field.value]
-    })
+  if (!isRecord(part)) return 'clear' in part ? replaceEntries(part as Set<unknown>, replace) : undefined
+  for (const key of Reflect.ownKeys(part)) {
+    const property: { get?: unknown; set?: unknown; value?: unknown } = Object.getOwnPropertyDescriptor(part, key)!
+    const item = property.get ?? property.set ?? property.value
+    const value = replace(item)
+    if (!Object.is(value, item)) Reflect.defineProperty(part, key, { value })
   }
-  const isBytes = ArrayBuffer.isView(object) && object.buffer instanceof ArrayBuffer
-  if (!isBytes && !CONTAINERS.has(object.constructor?.name)) return undefined
-  if (object instanceof Date) return [object.getTime()]
-  const { length, size = length ?? Infinity } = object as { length?: number; size?: number }
-  if (size > limit) return undefined
-  return object instanceof Map ? [...object].flat() : Array.from(object as Iterable<unknown>)
+}
+function replaceEntries(part: Map<unknown, unknown> | Set<unknown>, replace: (item: unknown) => unknown): void {
+  const before = [...part.entries()]
+  const after = before.map(entry => entry.map(replace))
+  if (after.every((entry, at) => entry.every((item, side) => Object.is(item, before[at]![side])))) return
+  part.clear()
+  for (const [key, value] of after) {
+    if ('set' in part) part.set(key, value)
+    else part.add(key)
+  }
+}
+
+/** True if a plain object holds a function, which may use that very object. */
+export function hasMethods(part: object): boolean {
+  return (
+    isRecord(part) &&
+    Object.values(Object.getOwnPropertyDescriptors(part)).some(({ value }) => typeof value === 'function')
+  )
 }

@@ -15,6 +15,7 @@ import {
 } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
+import { unshareState } from '../../core/turns/first-states.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import {
   type FieldPath,
@@ -241,10 +242,10 @@ export class StoredState {
   }
   /** Separates the state that the user's code has just made from the constants of its module, which other keys get, too. */
   #unshare(): void {
-    const { cell, thread } = this.#owner
+    const { cell } = this.#owner
     if (cell === undefined || this.#describe !== undefined) return
-    if (--cell.loaded!.statesUntilCheck < 0) thread.core.firstStates.check(cell)
     if (this.#behavior.snapshot === undefined && this.#behavior.restore === undefined) this.rollBack()
+    else unshareState(cell)
   }
   /** Starts to follow the fields of a new actor's state. Pass that state, and its plain form `fresh`, if at hand. */
   #track(fresh?: unknown, first?: unknown): void {

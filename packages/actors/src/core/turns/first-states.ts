@@ -1,0 +1,72 @@
+// Keeps actors from sharing a part of their first states, as `state: () => ({ ...EMPTY })` would make them do.
+//
+// Invariants:
+// - A first state that is only data is copied whole, so no actor changes a module's constant.
+// - In any other, a function, a getter or an instance may hold the parts that `state()` has just made. So each part stays
+//   with the first actor that gets it, and later actors get a copy of the part as it was then.
+// - Instances, frozen objects and objects with methods are never copied.
+import { KeyedRefs } from '../actors/keyed-ref.ts'
+import { ActorRef } from '../actors/ref.ts'
+import { traitsOf } from '../behaviors/traits.ts'
+import type { Cell } from './cell.ts'
+import { hasMethods, replaceItems, shallowCopy } from '../values/state-parts.ts'
+
+/** Each part as its first actor got it. Simulated threads share their objects, so they share this, too. */
+const firstSeen = new WeakMap<object, { readonly actor: string; readonly original: object }>()
+
+/** Gives an actor its own parts of the state that the user's code has just made. */
+export function unshareState(cell: Cell): void {
+  const { state } = cell
+  if (typeof state !== 'object' || state === null || traitsOf(cell.loaded!.protocol)?.internal === true) return
+  cell.state = isFlat(state) ? { ...state } : (copyOfData(state) ?? withOwnParts(state, cell))
+}
+
+/** True for an ordinary object of primitives, which a spread copies. Many states are, so their spawns need no walk. */
+function isFlat(state: object): boolean {
+  if (Object.getPrototypeOf(state) !== Object.prototype || !Object.isExtensible(state)) return false
+  for (const key of Object.getOwnPropertyNames(state)) {
+    const { value, enumerable, writable }: { value?: unknown } & PropertyDescriptor = Object.getOwnPropertyDescriptor(
+      state,
+      key,
+    )!
+    if (!enumerable || !writable || Object(value) === value) return false
+  }
+  return Object.getOwnPropertySymbols(state).length === 0
+}
+
+/** Returns a deep copy, or undefined if the state holds more than parts, primitives and refs. */
+function copyOfData(state: object): unknown {
+  const copies = new Map<object, object>()
+  let isData = true
+  const copyOf = (item: unknown): unknown => {
+    if (typeof item === 'function') isData = false
+    if (typeof item !== 'object' || item === null || item instanceof ActorRef || item instanceof KeyedRefs) return item
+    const copy = copies.get(item) ?? shallowCopy(item)
+    if (copy === undefined) isData = false
+    else copies.set(item, copy)
+    return copy ?? item
+  }
+  const root = copyOf(state)
+  // A map visits what is added while it is iterated.
+  for (const copy of copies.values()) if (isData) replaceItems(copy, copyOf)
+  return isData ? root : undefined
+}
+
+/** Replaces the parts that another actor has got before. After a restart, an actor keeps those that are its own. */
+function withOwnParts(state: object, { address }: Cell): unknown {
+  const owned = new Map<object, object>()
+  const ownOf = (item: unknown): unknown => {
+    if (typeof item !== 'object' || item === null) return item
+    if (owned.has(item)) return owned.get(item)
+    const first = firstSeen.get(item)
+    if (first !== undefined && (first.actor === address.id || hasMethods(item))) return item
+    const copy = shallowCopy(first?.original ?? item)
+    if (copy === undefined) return item
+    if (first === undefined) firstSeen.set(item, { actor: address.id, original: copy })
+    owned.set(item, first === undefined ? item : copy)
+    return owned.get(item)
+  }
+  const root = ownOf(state)
+  for (const part of owned.values()) replaceItems(part, ownOf)
+  return root
+}
