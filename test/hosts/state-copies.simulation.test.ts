@@ -44,6 +44,9 @@ const CHANGES: Record<string, (state: State, ctx: Context<State>) => unknown> = 
   values: (state, ctx) => (state['all'] = [FROZEN, new Date(0), ctx.self].flatMap(one => [one, one])),
 }
 
+/** The simulation on whose clock a handler hangs. */
+let running: Simulation
+
 const cartWith = (more: object = {}): any =>
   behavior(import.meta, {
     name: 'cart',
@@ -56,7 +59,7 @@ const cartWith = (more: object = {}): any =>
       },
       change: (ctx, name: string) => void CHANGES[name]!(ctx.state, ctx as never),
       kept: ({ state }) => ['constructor' in state['groups'][0], state['ref'].limits?.deadline],
-      hang: ctx => ctx.sleep(1e6),
+      hang: () => running.sleep(1e6),
       fields: ({ state }) => Object.keys(state),
     },
     ...more,
@@ -85,8 +88,15 @@ const wake: Host = async (sim, cart) => {
 }
 const timeout: Host = async (sim, cart) => {
   const ref: any = await sim.spawn(cart(), 2 as never)
-  sim.on('fault', () => {})
-  return [ref, async () => (ref.tell.hang(), sim.sleep(60_000))]
+  const faults: string[] = []
+  running = sim
+  sim.on('fault', ({ error }) => faults.push(String(error)))
+  const hang = async (): Promise<void> => {
+    ref.tell.hang()
+    await sim.sleep(60_000)
+    expect(faults.splice(0)).toEqual([expect.stringContaining('TurnExpired')])
+  }
+  return [ref, hang]
 }
 const play = (run: (sim: Simulation) => Promise<void>): Promise<void> => simulate(1, run, { threads: 2 })
 
