@@ -147,8 +147,6 @@ export class LoadedBehavior {
   readonly grantsLeases: boolean
   readonly shortcut: Shortcut | undefined
   readonly mayEnd: MayEnd | undefined
-  /** How many first states may still pass unchecked (core/groups/first-states.ts). */
-  statesUntilCheck = 0
 
   constructor(core: BehaviorThread, protocol: Protocol, behavior: BehaviorValue) {
     this.protocol = protocol

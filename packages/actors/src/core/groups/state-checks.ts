@@ -9,6 +9,7 @@ import { type BehaviorValue, type Handler, persistence, plainOf } from '../behav
 import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Context } from '../context/context.ts'
+import { unshareState } from '../turns/first-states.ts'
 import { newStateOf } from '../turns/state-copy.ts'
 import { scopeOwner } from '../turns/scope-owner.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -58,7 +59,7 @@ export class StateChecks {
   compareFields(cell: Cell): void {
     const { behavior, protocol } = cell.loaded!
     // `upgrade` and `restore` may spread a constant, as `state()` may.
-    if (--cell.loaded!.statesUntilCheck < 0) this.#core.firstStates.check(cell)
+    if (behavior.upgrade !== undefined || behavior.restore !== undefined) unshareState(cell)
     // With `restore`, the behavior builds its state itself, and `state()` may open something.
     if (behavior.restore !== undefined || this.#compared.has(behavior.name)) return
     this.#compared.add(behavior.name)

@@ -26,10 +26,6 @@ export interface SupervisionThread extends ChannelThread {
     /** Closes the resources of the threads that run such functions. */
     closeResources(withinMs: number): Promise<void>
   }
-  readonly firstStates: {
-    /** Copies a new state, or watches the objects that it shares with other actors (core/groups/first-states.ts). */
-    check(cell: Cell): void
-  }
   readonly replacements: Replacements
   /** The name registry (core/cluster/names.ts). */
   readonly names: {

@@ -66,7 +66,6 @@ import { Goroutines } from '../goroutines/goroutines.ts'
 import type { GoroutineRunner } from '../goroutines/runner.ts'
 import type { Channel } from '../channels/ends.ts'
 import type { ActorThread } from '../actors/thread.ts'
-import { unshareState } from '../turns/first-states.ts'
 import { StateChecks } from '../groups/state-checks.ts'
 import { LeaseGate } from '../groups/lease-gate.ts'
 import { Alarm, Timers } from '../timers.ts'
@@ -111,7 +110,6 @@ export class Core extends Messaging implements BalanceThread {
   readonly barriers = new OrderBarriers(this)
   readonly sources = new Sources(this)
   readonly leaseGate = new LeaseGate(this)
-  readonly firstStates = { check: unshareState }
   readonly stateChecks = new StateChecks(this)
   readonly channels = new Channels(this)
   readonly claims: Claims

@@ -21,6 +21,7 @@ import { type ActorId, InvalidCall, Refusal, type TroupeError, UnknownMethod } f
 import type { Feed, FeedData } from '../../core/feeds/feed.ts'
 import { Settled } from '../../core/groups/settled.ts'
 import type { ReplayedGlobals } from '../../core/platform.ts'
+import { unshareState } from '../../core/turns/first-states.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
@@ -158,14 +159,13 @@ export class RecordedActor {
 
   /** Creates the state and runs `started`. A thrown error becomes the outcome. */
   begin(init: unknown, at: Moment): Outcome {
-    const { core, cell, behavior } = this.#recording
+    const { cell, behavior } = this.#recording
     this.#recording.origin = at.time
     return this.#turn({ method: 'started', args: [], asked: false }, at, ctx => {
       this.#setInit(init)
       cell.state = newStateOf(cell)()
       this.#findAddedFields(() => plainOf(behavior, cell.state))
-      // It is never sampled, as all replicas must do the same.
-      core.firstStates.check(cell)
+      unshareState(cell)
       return behavior.started?.(ctx, 'spawned')
     })
   }
@@ -299,7 +299,7 @@ export class RecordedActor {
     if ('init' in wire) this.#setInit(wire.init)
     cell.state = withShape(wire, () => this.#stateFrom(state, version), newStateOf(cell))
     // `upgrade` and `restore` may spread a constant, as `state()` may.
-    if (--cell.loaded!.statesUntilCheck < 0) core.firstStates.check(cell)
+    if (version < this.version || recording.behavior.restore !== undefined) unshareState(cell)
     this.#findAddedFields(this.#newPlainState, wire.deleted ?? [])
     recording.timers.clear()
     recording.watches.clear()
