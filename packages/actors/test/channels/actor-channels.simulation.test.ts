@@ -75,11 +75,15 @@ describe.each(['a', 'b'])('a streamed reply from node %s', name => {
       await ref.stop()
       expect(await got).toEqual([0, 0, 'done'])
     }))
-  test('continues with a second producer after the first has thrown', () =>
+  test('fails when its producer throws, and continues with a second producer', () =>
     staged(async sim => {
-      const { ref, got } = await open(sim, 'throws')
+      const ref = await sim.spawn(source, undefined, { on: node(name) })
+      const rows = await ref.ask.rows('throws')
+      expect((await rows.receive()).value).toBe(0)
+      await expect(rows.receive()).rejects.toThrow('boom')
       await ref.ask.retry()
-      expect(await got).toEqual([0, 0, 'done'])
+      await sim.sleep(500)
+      expect(await read(rows, false)).toEqual([0, 'done'])
     }))
   test('can be failed through task.done after a throw or a restart', () =>
     staged(async sim => {

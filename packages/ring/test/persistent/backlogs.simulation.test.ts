@@ -8,19 +8,23 @@ const set = (ctx: Ctx, when: ReminderOptions): void => remind(ctx, 'ring', when)
 const flood = (ctx: Ctx, count: number): void => {
   for (let n = 0; n < count; n++) (ctx.self as AnyKey).tell.work(n)
 }
+/** A failing tell holds up its sender's later ones, but a failing reminder holds up no other. */
+const remindAll = (ctx: Ctx, count: number): void => {
+  for (let n = 0; n < count; n++) remind(ctx, 'work', { id: n, in: 0 }, n)
+}
 const fail = (): never => {
   throw new Error('broken')
 }
 
 test.each([
-  ['returns', () => {}],
-  ['throws', fail],
-  ['rejects', async () => fail()],
-])('500 tells whose handler %s share their commits', (_, end) => {
+  ['returns', flood, () => {}],
+  ['throws', remindAll, fail],
+  ['rejects', remindAll, async () => fail()],
+])('500 messages whose handler %s share their commits', (_, send, end) => {
   const tried = new Set<number>()
-  return run(script({ flood, work: (_ctx, n: number) => (tried.add(n), end()) }), async ({ sim, a }) => {
+  return run(script({ send, work: (_ctx, n: number) => (tried.add(n), end()) }), async ({ sim, a }) => {
     sim.store.delay = 20
-    await a.ask.flood(500)
+    await a.ask.send(500)
     await sim.sleep(SECOND)
     expect(tried.size).toBe(500)
     expect(sim.store.commits).toBeLessThan(25)
@@ -35,9 +39,9 @@ test('a handler that awaits still waits for the commit of a turn, also behind a 
     fill()
     fail()
   }
-  return run(script({ flood, work }), async ({ sim, a }) => {
+  return run(script({ remindAll, work }), async ({ sim, a }) => {
     fill = () => void (sim.store.isFull = true)
-    await a.ask.flood(5)
+    await a.ask.remindAll(5)
     await sim.sleep(SECOND)
     expect(started).toEqual([0, 1])
     sim.store.isFull = false
