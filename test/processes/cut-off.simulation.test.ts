@@ -9,8 +9,47 @@ import { type Processes, withProcesses } from './simulated.ts'
 const tally = behavior(import.meta, {
   name: 'tally',
   state: () => ({ count: 0 }),
-  handlers: { add: ctx => ++ctx.state.count, get: ctx => ctx.state.count },
+  handlers: { add: ctx => ++ctx.state.count, get: ctx => ctx.state.count, read: ctx => ctx.state.count },
+  options: { read: { readonly: true } },
 })
+
+test.each(['isFull', 'isDown'] as const)(
+  'a readonly call never gets a state that another process has replaced (%s)',
+  fault =>
+    withProcesses(async processes => {
+      const server = processes.start(1)
+      const tallies = await server.spawn(sharded(persistent(tally), { shards: 2 }))
+      const read = (key: string): Promise<number> => tallies.at(key).with({ deadline: 60_000 }).ask.read()
+      for (const key of 'ab') await tallies.at(key).ask.add()
+      server.store[fault] = true
+      await processes.sleep(5_000)
+      if (fault === 'isFull') expect(await Promise.all(Array.from('abab', read))).toEqual([1, 1, 1, 1])
+      const script = processes.start()
+      await (await script.spawn(sharded(persistent(tally), { shards: 2 }))).at('a').ask.add()
+      await script.close()
+      const replaced = read('a')
+      if (fault === 'isFull') expect(await read('b')).toBe(1)
+      await processes.sleep(1_000)
+      server.store[fault] = false
+      expect(await replaced).toBe(2)
+    }),
+)
+
+test.each([900, 2_500])('a read on a store that takes %i ms for each call waits for one of them at most', ms =>
+  withProcesses(async processes => {
+    const server = processes.start(1)
+    const ref = await server.spawn(singleton(persistent(tally)))
+    await ref.ask.add()
+    server.store.delay = ms
+    await processes.sleep(5_000)
+    for (let n = 0; n < 20; n++) {
+      // `get` is not readonly, so it needs the lease
+      const count = ms < 1_000 ? ref.with({ deadline: 100 }).ask.get() : ref.with({ deadline: ms + 100 }).ask.read()
+      expect(await count).toBe(1)
+      await processes.sleep(300)
+    }
+  }),
+)
 
 test.each([0, 1])('a read waits for the store, as another process may have taken over (scripts: %i)', scripts =>
   withProcesses(async processes => {

@@ -14,6 +14,7 @@ import type { Activation } from './activation.ts'
 import type { Delivery } from './messages/inbox.ts'
 import { GatedKey } from './overload/gated-key.ts'
 import { keyedCallAt } from './idempotency/waiting-calls.ts'
+import { ReadCheck } from './read-check.ts'
 
 /** Stands in for the turn of a transaction's participant, which is admitted like a handler that awaits. */
 const AWAITING: Handler = async () => {}
@@ -39,6 +40,7 @@ export class Admission {
   /** True while a handler waits for all turns to be stored. No other turn starts meanwhile, or it would starve. */
   #isDraining = false
   #gated: GatedKey | undefined = undefined
+  #readCheck: ReadCheck | undefined = undefined
 
   constructor(activation: Activation) {
     this.#activation = activation
@@ -65,8 +67,8 @@ export class Admission {
       if (activation.ownership.phase === 'putOff') activation.lifecycle.resumeClaim()
       return name === WAKE
     }
-    if (!activation.thread.sharing.permits(activation, queue === cell.extra!.interleavedQueue && name !== WAKE))
-      return false
+    const isNested = queue === cell.extra!.interleavedQueue && name !== WAKE
+    if (!activation.thread.sharing.permits(activation, isNested) && !this.#isCheckedRead(queue)) return false
     if (name === WAKE || activation.visit !== undefined) return true
     const isMail = queue === cell.mailbox
     if (isMail && inbox.overtakes <= 0 && !inbox.isHeld && !inbox.isOvertaken) return false
@@ -92,7 +94,16 @@ export class Admission {
     this.covered = Math.min(this.covered - 1, cell.mailbox?.count ?? 0)
     this.yielding = Math.min(this.yielding - 1, cell.mailbox?.count ?? 0)
     if (this.#gated !== undefined) this.#gated.passes = Math.min(this.#gated.passes - 1, cell.mailbox?.count ?? 0)
+    const check = this.#readCheck
+    if (check !== undefined) check.covered = Math.min(check.covered - 1, cell.mailbox?.count ?? 0)
     inbox.overtakes--
+  }
+
+  #isCheckedRead(queue: Mailbox): boolean {
+    const { cell, commits, thread, visit } = this.#activation
+    if (thread.sharing.hasView || queue !== cell.mailbox || !commits.isStored || visit !== undefined) return false
+    if (!cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]?.readonly) return false
+    return (this.#readCheck ??= new ReadCheck(this.#activation)).permits()
   }
 
   /** The record of a failed message does not hold up the next stored one, or each would cost a round trip. */

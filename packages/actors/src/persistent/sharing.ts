@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - While the process is alone, a turn costs one look at the clock, and no key has a lock.
-// - No turn starts after the latest view has run out, as another process may have taken over. That looks like an outage.
+// - No turn starts after the latest view has run out, as another process may have taken over. Reads have read-check.ts.
 // - The thread asks for its next view only when its busy keys are locked. That lets a newcomer in.
 import type { StoreClient } from '../store/client.ts'
 import { idOf } from '../store/names.ts'
@@ -47,6 +47,11 @@ export class Sharing {
     this.admitted = this.#admission.promise.finally(core.later(ADMISSION_TIMEOUT_MS, this.#admission.resolve))
     // Deferred, so that the loop does not run in the async context of the first caller.
     core.platform.store!.defer(() => void this.#follow())
+  }
+
+  /** False once the latest view has run out. */
+  get hasView(): boolean {
+    return this.#core.platform.now() < this.#viewEnd
   }
 
   /** True if no other process uses keys. */
@@ -110,15 +115,11 @@ export class Sharing {
     this.mode = mode
     this.departedAt = departedAt
     if (mode !== 'waiting') this.#admission.resolve()
-    if (!this.#hasView) this.#spareOthers()
+    if (!this.hasView) this.#spareOthers()
     if (term !== this.term) this.#startTerm(term)
     this.#viewEnd = askedAt + leaseMs
     if (this.isAlone) for (const [id, lock] of this.#locks) if (lock.endIfNeedless()) this.#locks.delete(id)
     await this.#startRound()
-  }
-
-  get #hasView(): boolean {
-    return this.#core.platform.now() < this.#viewEnd
   }
 
   #startTerm(term: number): void {
@@ -150,7 +151,7 @@ export class Sharing {
   async #sendDue(): Promise<void> {
     this.#timer?.cancel()
     this.#timer = undefined
-    if (this.#store.isClosed || this.mode === 'waiting' || !this.#hasView) return
+    if (this.#store.isClosed || this.mode === 'waiting' || !this.hasView) return
     const now = this.#core.platform.now()
     const due = [...this.#locks.values()].filter(({ dueAt }) => dueAt <= now)
     for (let at = 0; at < due.length; at += MAX_BATCH_KEYS) await this.#send(due.slice(at, at + MAX_BATCH_KEYS))

@@ -139,7 +139,8 @@ export class Presence {
     await this.#deps.onMode?.(mode)
     if (mustWait) return RETRY_INTERVAL_MS
     this.#deps.onOthers(others.length)
-    return RENEW_INTERVAL_MS
+    // A lone process has a short lease, which a slow store must not use up twice.
+    return mode === 'alone' ? Math.max(0, sentAt + RENEW_INTERVAL_MS - clock.now()) : RENEW_INTERVAL_MS
   }
 
   #write(isAlone: boolean, remove: Renewal['remove']): Promise<Renewed | undefined> {
