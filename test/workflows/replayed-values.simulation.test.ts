@@ -1,5 +1,5 @@
 // `Date`, `Math.random` and `randomUUID` repeat their values in code that runs again, and in no other code.
-import { randomUUID } from 'node:crypto'
+import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { behavior } from '@troupe/actors'
 import { crashTest, simulate } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
@@ -99,6 +99,54 @@ test('a fake Date and a spy work between runs, and leave nothing behind', () =>
     expect([await run('after').ask.run(), Date === RealDate, Math.random() === 0.25]).toEqual([true, true, false])
   }))
 
+test.each([
+  ['randomBytes', () => randomBytes(4)],
+  ['randomInt', () => randomInt(9)],
+  ['getRandomValues', () => crypto.getRandomValues(new Uint8Array(4))],
+])('%s makes a run stuck before a step gets the value, and not in a step', (name, source) =>
+  inWorld(async world => {
+    const used: unknown[] = []
+    deployed.job = async ctx => {
+      await ctx.step('draw', () => void source())
+      const value = source()
+      await ctx.step('use', () => void used.push(value))
+    }
+    await world.run().ask.start()
+    await world.reach(isStuck)
+    await world.sleep(120_000)
+    const { status, why, finished } = await world.run().ask.status()
+    expect([status, finished, used]).toEqual(['stuck', 1, []])
+    expect(why).toContain(`crypto.${name}() at ${import.meta.filename}:`)
+    await world.run().ask.resume()
+    await world.run().ask.result()
+    expect(used).toHaveLength(1)
+  }),
+)
+
+test('a run that returns random bytes is stuck', () =>
+  inWorld(async world => {
+    deployed.job = async () => randomBytes(4).toString('hex')
+    await world.run().ask.start()
+    await world.sleep(5_000)
+    expect(await world.run().ask.status()).toMatchObject({ status: 'stuck' })
+  }))
+
+const { Temporal } = globalThis as unknown as {
+  Temporal?: { Now: Record<string, (zone?: string) => { toString(): string }> }
+}
+test.runIf(Temporal)('Temporal.Now shows the time of Date', () =>
+  inWorld(async ({ run }) => {
+    deployed.job = async ctx => {
+      await ctx.sleep(3_600_000)
+      const { Now } = Temporal!
+      return [new Date().toISOString(), ...[Now['instant']!(), Now['plainDateISO']!('UTC')].map(String)]
+    }
+    const [date, exact, day] = (await run().with({ deadline: 7_200_000 }).ask.run()) as string[]
+    expect([Date.parse(exact!), day]).toEqual([Date.parse(date!), date!.slice(0, 10)])
+    expect(Math.abs(Date.parse(String(Temporal!.Now['instant']!())) - Date.now())).toBeLessThan(1_000)
+  }),
+)
+
 test('a loop that waits for the next millisecond ends', () =>
   inWorld(async ({ run }) => {
     deployed.job = async () => {
@@ -152,6 +200,15 @@ const diary = behavior(import.meta, {
     read: ctx => ctx.state.entries,
   },
 })
+
+test('a replicated handler gets the time of its log after a fake Date has come and gone', () =>
+  inWorld(async ({ run, sim }) => {
+    deployed.job = async () => Date.now()
+    await run().ask.run()
+    vi.useFakeTimers({ toFake: ['Date'] }).useRealTimers()
+    const ref = await sim.spawn(replicated(diary, { replicas: 1, durable: false }))
+    expect([await ref.ask.write(), Date === RealDate]).toEqual([[0, 0, 2], true])
+  }))
 
 test('replicas agree on the time and on random numbers, and refuse to draw an id', () =>
   simulate(1, async sim => {

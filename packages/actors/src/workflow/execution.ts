@@ -83,6 +83,8 @@ export interface RunFacts {
   onFault(): void
   /** Is called when the function waits for a signal that the loser of a race has taken. */
   onLostSignal?(why: string): void
+  /** Is called when the function draws random bytes, which a replay cannot repeat. */
+  onRandomBytes?(why: string): void
   /** Copies a value that the function may change later. Needed only if undos and children are run. */
   copy?(value: unknown): unknown
   /** Needed only if undos are run. */
@@ -244,7 +246,11 @@ export class Execution {
         log.warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
     }
     const onRace = this.#unheard.onRace.bind(this.#unheard)
-    return runAs(this.#facts, { onRejection, onRace, replayed: () => this.#reaction }, run)
+    const onRandomBytes = (call: string): void =>
+      this.#facts.onRandomBytes?.(
+        `its code calls ${call}, which a replay cannot repeat; do that in a step, or use randomUUID()`,
+      )
+    return runAs(this.#facts, { onRejection, onRace, onRandomBytes, replayed: () => this.#reaction }, run)
   }
 
   #checkEnd(): void {

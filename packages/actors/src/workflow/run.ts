@@ -200,6 +200,8 @@ export class Run implements StepOwner, EndingRun {
     const { store } = this
     const { id, version, beganAt, firstBeganAt = beganAt! } = store.state
     const { asyncContext, replayedGlobals } = store.keyData.core.platform
+    // a replay passes the place, so `resume` accepts what has happened there
+    const objectTo = (why: string): void => void (this.#isMuted || store.state.isCancelled || this.getStuck(why, true))
     return {
       id,
       version,
@@ -218,8 +220,9 @@ export class Run implements StepOwner, EndingRun {
         this.#isMisused = true
         this.wake()
       },
-      // a replay passes the place, so `resume` accepts the loss
-      onLostSignal: why => void (this.#isMuted || store.state.isCancelled || this.getStuck(why, true)),
+      onLostSignal: objectTo,
+      // a crash test lists all such calls itself
+      onRandomBytes: why => void (observers.has(store.keyData.core) || objectTo(why)),
       undoQuestions: (...step) => undoQuestions(store.keyData, ...step),
       copy: value => store.copy(value, 'result'),
     }

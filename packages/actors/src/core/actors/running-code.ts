@@ -28,6 +28,8 @@ interface RunningCode {
   readonly replayed?: () => ReplayedValues | undefined
   /** In a workflow's function: hears of each `Promise.race` and `Promise.any`. */
   readonly onRace?: (entrants: Iterable<unknown>, result: Promise<unknown>) => void
+  /** In a workflow's function: hears of each call that draws random bytes, with its file and line. */
+  readonly onRandomBytes?: (call: string) => void
 }
 type Carrier = { readonly asyncContext?: Platform['asyncContext'] | undefined }
 

@@ -1,9 +1,10 @@
-// Gives code that runs more than once, a workflow's function or a replicated handler, the same `Date`, `Math.random`
-// and `randomUUID` each time. It also shows a workflow the races of its function.
+// Gives code that runs more than once, a workflow's function or a replicated handler, the same `Date`, `Temporal.Now`,
+// `Math.random` and `randomUUID` each time. It also shows a workflow the races of its function, and its random bytes.
 //
 // Invariants:
 // - Nothing is replaced until the thread first runs such code.
-// - All other code gets what it got before. The global `Date` becomes a getter, so for that code it stays the same class.
+// - All other code gets what it got before. It may run between the awaits of a workflow, so for workflows the global `Date`
+//   becomes a getter. A synchronous call only swaps its value.
 // - A test's fake may replace any of them. `install` then wraps the fake, and the test's restore removes that again.
 import type NodeCrypto from 'node:crypto'
 import { runningCode } from '../../core/actors/running-code.ts'
@@ -11,13 +12,30 @@ import type { ReplayedGlobals, ReplayedValues } from '../../core/platform.ts'
 import { updateNamedImports } from '../time/named-imports.ts'
 import { outerDates } from '../time/outer-date.ts'
 import { asyncContext } from './async-context.ts'
+import { callerOf } from './caller.ts'
 import { afterMicrotasks } from './microtasks.ts'
 
 type AnyFunction = (...args: never[]) => unknown
+interface TemporalApi {
+  readonly Now: Record<string, AnyFunction> & { timeZoneId(): string }
+  readonly Instant: {
+    fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): Record<string, () => unknown> }
+  }
+}
 
 /** Marks a replacement. It is inherited, so a second copy of this module and this one wrap each other only once. */
 const REPLACED = Symbol('replayed')
 const RACES = ['race', 'any'] as const
+/** The clocks of `Temporal.Now`, each with the method that converts a ZonedDateTime to its result. */
+const TEMPORAL_CLOCKS = Object.entries({
+  instant: 'toInstant',
+  zonedDateTimeISO: undefined,
+  plainDateTimeISO: 'toPlainDateTime',
+  plainDateISO: 'toPlainDate',
+  plainTimeISO: 'toPlainTime',
+})
+/** These are not replayed: a library may fill a pool with them, and would then give the same ids to other code again. */
+const BYTE_SOURCES = ['randomBytes', 'randomInt', 'randomFillSync'] as const
 const carrier = { asyncContext }
 
 /** The values of the synchronous call that is running. */
@@ -26,38 +44,38 @@ let ofCall: ReplayedValues | undefined
 let reactions = 0
 /** Undoes the last `replaceDate`. */
 let restoreDate: (() => void) | undefined
-
-const { moduleLoadList: loadedModules = [] } = process as { moduleLoadList?: readonly string[] }
-let checkedModules = 0
-let hasNodeTest = false
+/** For each `Date` of other code: the one that replays its time. */
+const replayingDates = new WeakMap<DateConstructor, DateConstructor>()
 
 function current(): ReplayedValues | undefined {
   return ofCall ?? (reactions === 0 ? undefined : runningCode(carrier).replayed?.())
 }
 
 export const replayedGlobals: ReplayedGlobals = {
-  install() {
-    install()
-    yieldToNodeTest()
-  },
+  install,
   during(values, run) {
-    if (restoreDate === undefined) replaceDate()
     const outer = ofCall
     ofCall = values
+    const date = outerDates.has(Date) ? undefined : Date
+    if (date !== undefined) Reflect.set(globalThis, 'Date', replayingDate(date))
     try {
       return run()
     } finally {
       ofCall = outer
-      yieldToNodeTest()
+      if (date !== undefined) Reflect.set(globalThis, 'Date', date)
     }
   },
   beginReaction() {
     install()
+    replaceDate()
     for (const name of RACES) if (!(REPLACED in Promise[name])) reportRaces(name)
+    reportBytes(crypto, 'getRandomValues')
+    if (BYTE_SOURCES.filter(name => reportBytes(nodeCrypto(), name)).length > 0) updateNamedImports()
     reactions++
     void afterMicrotasks().then(endReaction)
   },
-  newSecret: () => nodeCrypto().randomBytes(16).toString('base64url'),
+  // not `randomBytes`, which would be reported
+  newSecret: () => nodeCrypto().generateKeySync('aes', { length: 128 }).export().toString('base64url'),
   hash: text => nodeCrypto().hash('sha256', text),
 }
 
@@ -65,7 +83,8 @@ let cryptoModule: typeof NodeCrypto | undefined
 const nodeCrypto = (): typeof NodeCrypto => (cryptoModule ??= process.getBuiltinModule('node:crypto'))
 
 function install(): void {
-  replaceDate()
+  const { Temporal } = globalThis as { Temporal?: unknown }
+  if (Temporal !== undefined) replaceTemporal(Temporal as TemporalApi)
   const { random } = Math
   if (!(REPLACED in random)) replace(Math, 'random', () => current()?.random() ?? random())
   if (!(REPLACED in crypto.randomUUID)) replaceUuid(crypto)
@@ -74,19 +93,39 @@ function install(): void {
 }
 
 function endReaction(): void {
-  reactions--
-  yieldToNodeTest()
+  if (--reactions === 0 && !mayKeepGetter()) restoreDate?.()
 }
 
 /**
- * The mocks of `node:test` fail on a getter, so under it `Date` is one only while it is needed. That would be too slow
- * for all programs, as each change discards the optimized code that uses `Date`.
+ * The mocks of `node:test` fail on a getter. Removing it after each reaction is right for all programs, but slow: each
+ * change discards the optimized code that uses `Date`. So it stays wherever Node.js shows that `node:test` is not loaded.
  */
-function yieldToNodeTest(): void {
-  if (ofCall !== undefined || reactions > 0) return
-  for (; checkedModules < loadedModules.length; checkedModules++)
-    hasNodeTest ||= loadedModules[checkedModules] === 'NativeModule test'
-  if (hasNodeTest) restoreDate?.()
+function mayKeepGetter(): boolean {
+  const { moduleLoadList } = process as { moduleLoadList?: readonly string[] }
+  return moduleLoadList?.includes('NativeModule test') === false
+}
+
+/** Returns true if it has wrapped the function, and false if that is wrapped already. */
+function reportBytes<Name extends string>(owner: Record<Name, AnyFunction>, name: Name): boolean {
+  const draw = owner[name]
+  if (REPLACED in draw) return false
+  return replace(owner, name, function report(...args) {
+    if (reactions > 0) runningCode(carrier).onRandomBytes?.(`crypto.${name}() at ${callerOf(report)}`)
+    return draw.apply(owner, args)
+  })
+}
+
+function replaceTemporal({ Now, Instant }: TemporalApi): void {
+  for (const [name, convert] of TEMPORAL_CLOCKS) {
+    const read = Now[name]!
+    if (REPLACED in read) continue
+    replace(Now, name, (...args) => {
+      const values = current()
+      if (values === undefined) return read.apply(Now, args)
+      const zoned = Instant.fromEpochMilliseconds(values.now()).toZonedDateTimeISO(args[0] ?? Now.timeZoneId())
+      return convert === undefined ? zoned : zoned[convert]!()
+    })
+  }
 }
 
 function reportRaces(name: (typeof RACES)[number]): void {
@@ -120,7 +159,6 @@ function replaceDate(): void {
   if (found.get !== undefined && REPLACED in found.get) return
   const outer = Date
   const [read, proxy] = [found.get ?? (() => outer), replayingDate(outer)]
-  outerDates.set(proxy, outer)
   const get = marked(() => (current() === undefined ? read() : proxy), read)
   restoreDate = () => {
     if (describeDate().get === get) Object.defineProperty(globalThis, 'Date', found)
@@ -137,6 +175,8 @@ function replaceDate(): void {
 
 /** It asks for the values at each call, because a module that is loaded meanwhile may keep it. */
 function replayingDate(outer: DateConstructor): DateConstructor {
+  const known = outerDates.has(outer) ? outer : replayingDates.get(outer)
+  if (known !== undefined) return known
   const now = (): number => current()?.now() ?? outer.now()
   const proxy: DateConstructor = new Proxy(outer, {
     apply: () => new outer(now()).toString(),
@@ -144,5 +184,7 @@ function replayingDate(outer: DateConstructor): DateConstructor {
       Reflect.construct(outer, args.length === 0 ? [now()] : args, subclass === proxy ? outer : subclass),
     get: (_, member) => (member === 'now' ? now : Reflect.get(outer, member)),
   })
+  outerDates.set(proxy, outer)
+  replayingDates.set(outer, proxy)
   return proxy
 }

@@ -10,7 +10,7 @@ import nodeCrypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import timers from 'node:timers'
 import timerPromises from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { callerOf } from '../../runtime/threads/caller.ts'
 import type { WorkflowFunction } from '../../workflow/definition.ts'
 
 /** Values in place of the real ones. */
@@ -27,11 +27,8 @@ export type Reader = (name: string, caller: () => string | undefined) => Substit
 type AnyFunction = (...args: never[]) => unknown
 /** Computes a call's result from substitutes. `real` makes the original call, which also validates the arguments. */
 type Substitute = (from: Substitutes, real: () => unknown, args: unknown[]) => unknown
-type Source = readonly [owner: object | undefined, member: string, name: string, substitute?: Substitute]
+type Source = readonly [owner: object, member: string, name: string, substitute?: Substitute]
 
-/** How many frames are searched for the user's own code, below a library that has made the call. */
-const MAX_STACK_FRAMES = 40
-const TEMPORAL_CLOCKS = ['instant', 'zonedDateTimeISO', 'plainDateTimeISO', 'plainDateISO', 'plainTimeISO']
 const TIMERS = ['setTimeout', 'setInterval']
 /** The reads whose values a run repeats in each replay. */
 const REPLAYED = new Set(['Date()', 'new Date()', 'Date.now()', 'Math.random()', 'crypto.randomUUID()'])
@@ -87,7 +84,6 @@ function withoutReader<T extends object>(methods: T): T {
 }
 
 function sources(): Source[] {
-  const temporal = (globalThis as { Temporal?: { Now: object } }).Temporal?.Now
   const uuid: Substitute = from =>
     'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replaceAll('x', () => Math.floor(from.random() * 16).toString(16))
   return [
@@ -102,7 +98,6 @@ function sources(): Source[] {
     [process.hrtime, 'bigint', 'process.hrtime.bigint()'],
     [process, 'hrtime', 'process.hrtime()'],
     [process, 'uptime', 'process.uptime()'],
-    ...TEMPORAL_CLOCKS.map((member): Source => [temporal, member, `Temporal.Now.${member}()`]),
     ...[globalThis, timers, timerPromises].flatMap(owner =>
       TIMERS.map((timer): Source => [owner, timer, `${timer}()`]),
     ),
@@ -136,14 +131,14 @@ function replace(owner: object, member: string, value: unknown): () => void {
 }
 
 function intercept([owner, member, name, substitute]: Source): () => void {
-  const original: unknown = owner && Reflect.get(owner, member)
+  const original: unknown = Reflect.get(owner, member)
   if (typeof original !== 'function') return () => {}
   const apply = (target: AnyFunction, _self: unknown, args: unknown[]): unknown => {
     const from = read(name, apply)
     const real = (): unknown => Reflect.apply(target, owner, args)
     return from && substitute ? substitute(from, real, args) : real()
   }
-  return replace(owner!, member, new Proxy(original as AnyFunction, { apply }))
+  return replace(owner, member, new Proxy(original as AnyFunction, { apply }))
 }
 
 function interceptDate(): () => void {
@@ -161,22 +156,4 @@ function interceptDate(): () => void {
 function read(name: string, interceptor: AnyFunction): Substitutes | undefined {
   const reader = readers.getStore()
   return reader && withReader(undefined, () => reader(name, () => callerOf(interceptor)))
-}
-
-/** Returns the place in the user's code that has led to a call, or undefined if the console stamps a line with it. */
-function callerOf(interceptor: AnyFunction): string | undefined {
-  const { stackTraceLimit } = Error
-  const trace = { stack: '' }
-  Error.stackTraceLimit = MAX_STACK_FRAMES
-  Error.captureStackTrace(trace, interceptor)
-  Error.stackTraceLimit = stackTraceLimit
-  const places = Array.from(
-    trace.stack.matchAll(/^\s+at (?:async )?(?:.*? \()?(.+:\d+:\d+)\)?$/gm),
-    ([, place]) => place!,
-  )
-  if (places.some(place => place.startsWith('node:internal/console/'))) return undefined
-  const outsideNode = places.filter(place => !place.startsWith('node:'))
-  const place = outsideNode.find(one => !one.includes('node_modules')) ?? outsideNode[0]
-  // a test runner may add a query to the URL of a module
-  return place?.replace(/^file:.+(?=:\d+:\d+$)/, url => fileURLToPath(url))
 }
