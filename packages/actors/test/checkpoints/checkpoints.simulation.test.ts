@@ -559,6 +559,7 @@ describe('every so many ms', () => {
     await simulate(1, async sim => {
       const spoils = behavior(import.meta, {
         name: 'spoils',
+        supervision: { onFault: 'restart' },
         checkpoint: 20,
         state: () => ({ fn: undefined as unknown }),
         handlers: { spoil: ctx => void (ctx.state.fn = () => 1), ok: ctx => ctx.state.fn === undefined },
