@@ -31,11 +31,11 @@ test('a last send that is not awaited becomes a dead letter', () =>
     expect(letters).toMatchObject([{ method: 'send', reason: 'stopped' }])
   }))
 
-test('actors that ask each other from unrelated turns time out', () =>
+test('actors that ask each other from unrelated turns get AskCycle', () =>
   simulate(1, async sim => {
     sim.on('fault', () => {})
     const [a, b] = [await sim.spawn(peer), await sim.spawn(peer)]
-    await expect(Promise.all([a.ask.call(b), b.ask.call(a)])).rejects.toThrow('no reply')
+    await expect(Promise.all([a.ask.call(b), b.ask.call(a)])).rejects.toThrow('wait for each other')
   }))
 
 test('the ref of a key or a singleton can be neither moved nor watched', () =>

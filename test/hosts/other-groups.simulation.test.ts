@@ -24,7 +24,7 @@ const checking = behavior(import.meta, {
       // @ts-expect-error -- the amount is a number
       remind(checked(checking, ctx), 'save', { in: 1_000 }, '5')
       // @ts-expect-error -- the amount is missing
-      remind(checked(checking, ctx), 'save', { in: 1_000 })
+      expect(() => remind(checked(checking, ctx), 'save', { in: 1_000 })).toThrow('in place of an argument')
       remind(checked(checking, ctx), 'save', null)
       remind(checked(checking, ctx), 'save', { in: 1_000 }, 5)
     },

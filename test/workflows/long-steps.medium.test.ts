@@ -1,6 +1,6 @@
 // Without a crash, a step is neither repeated nor run twice at once: through moves, stops, and its own deadline.
 import { offload } from '@troupe/actors'
-import type { Step, StepOptions } from '@troupe/actors/persistent'
+import { deleteRuns, type Step, type StepOptions } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -244,11 +244,12 @@ describe('a function that outlives its attempt', () => {
     }))
 
   test.each([1, 2])('and never ends is forgotten with its run (%i attempts)', attempts =>
-    inWorld(async ({ sim, run, sleep }) => {
+    inWorld(async ({ sim, jobs, run, sleep }) => {
       deployed.job = ctx =>
         ctx.step('slow', ({ attempt }) => attempt > 1 || sim.sleep(1e12), { deadline: 1_000, attempts })
       await run().ask.start()
       await sleep(31 * 1_440 * MINUTE)
+      await deleteRuns(jobs, { where: { status: 'failed' } }) // a failed run stays until then
       deployed.job = ctx => act(ctx, 'slow').then(() => ctx.receive('go'))
       await run().ask.start()
       await sleep(100)
