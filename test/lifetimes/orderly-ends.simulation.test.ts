@@ -65,6 +65,19 @@ export const worker = behavior(import.meta, {
 })
 type Worker = Ref<typeof worker>
 
+export const lingering = behavior(import.meta, {
+  name: 'lingering',
+  state: () => ({}),
+  stopping: () => pause(100),
+  handlers: {
+    work: (_ctx, n: number, ms = 100): Promise<void> => pause(ms).then(() => void done.push(n)),
+    quit(ctx, n: number): void {
+      done.push(n)
+      ctx.stop()
+    },
+  },
+})
+
 export const front = behavior(import.meta, {
   name: 'front',
   state: () => ({ child: undefined as Worker | undefined }),
@@ -170,6 +183,49 @@ describe.each(Object.keys(ENDS))('%s', end => {
     }))
 })
 
+describe('a tell that is being handled', () => {
+  test.each([
+    [11_000, 0, [0]],
+    [25_000, 1, []],
+  ])('and takes %i ms lets SIGTERM exit with %i', (ms, code, handled) =>
+    simulate(22, async sim => {
+      warningsOf(sim)
+      await sim.leaveOnSignal()
+      ;(await sim.spawn(sharded(persistent(worker)))).at('a').tell.work(0, ms)
+      await sim.sleep(1_000)
+      expect([await sim.sigterm(), done]).toEqual([code, handled])
+    }),
+  )
+  test('gets half of the deadline of a close', () =>
+    simulate(23, async sim => {
+      ;(await sim.spawn(worker)).tell.work(0, 25_000)
+      await sim.sleep(100)
+      await sim.close({ deadline: 60_000 })
+      expect(done).toEqual([0])
+    }))
+})
+
+describe.each(['in memory', 'persistent'])('the backlog of a key that is %s', kind => {
+  const keyOf = async (sim: Simulation): Promise<Ref<typeof lingering>> =>
+    (await sim.spawn(kind === 'persistent' ? sharded(persistent(lingering)) : sharded(lingering))).at('a')
+
+  test.each([20, 1])('is handled in a close, although the actor stops itself after each %i', every =>
+    simulate(24, async sim => {
+      const key = await keyOf(sim)
+      for (const n of upTo(140)) key.tell[n % every === 0 ? 'quit' : 'work'](n)
+      await sim.close()
+      expect(done).toEqual(upTo(140))
+    }),
+  )
+  test('is handled in a close that follows its stop', () =>
+    simulate(25, async sim => {
+      const key = await keyOf(sim)
+      upTo(140).forEach(sendTo(key))
+      await Promise.all([key.stop(), sim.close()])
+      expect(done).toEqual(upTo(140))
+    }))
+})
+
 describe('an earlier message that is left', () => {
   test('makes close reject with the true count, once its deadline has passed', () =>
     simulate(5, async sim => {
@@ -272,6 +328,20 @@ describe('stop', () => {
       upTo(140).forEach(sendTo(key))
       await key.stop()
       expect(done).toEqual(upTo(140))
+    }))
+  test('handles the backlog behind a turn that times out, and restarts its actor', () =>
+    simulate(26, async sim => {
+      const handlers = { work: (_ctx: Context, n: number, ms = 100) => pause(ms).then(() => void done.push(n)) }
+      const parts = { name: 'fragile', state: () => ({}), handlers }
+      const ref = await sim.spawn(
+        behavior(import.meta, { ...parts, supervision: { backoff: { first: 500, longest: 500 } } }),
+      )
+      sim.on('fault', () => {})
+      ref.tell.work(-1, 60_000)
+      upTo(80).forEach(sendTo(ref))
+      await sim.sleep(5)
+      await ref.stop()
+      expect(done).toEqual(upTo(80))
     }))
   test('refuses later messages from outside actors', () =>
     simulate(13, async sim => {

@@ -5,10 +5,17 @@
 // - Nothing is stopped or held for a step. Timers and goroutines go on, as the waiting messages may need them.
 // - A turn gets its grace period once: the time for which a step has waited for it counts.
 import type { Cell } from '../turns/cell.ts'
-import { countTurns, hasUsersMessages, isBusy, isRouter, OwedMessages } from '../turns/queues/owed-messages.ts'
+import {
+  countTurns,
+  countWaiting,
+  hasUsersMessages,
+  isBusy,
+  isRouter,
+  OwedMessages,
+} from '../turns/queues/owed-messages.ts'
 import { openTurns, type Turn } from '../turns/turn.ts'
 import { withTimeout } from '../timeout.ts'
-import { beginStopping, isAlive } from './lifecycle.ts'
+import { beginStopping } from './lifecycle.ts'
 import { CLOSE_GRACE_MS } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 import { roleOf } from './work-rules.ts'
@@ -21,7 +28,10 @@ export class AcceptedMessages {
   readonly #core: SupervisionThread
   /** The actors that have not handled their earlier messages yet, or have stopped before that. */
   readonly #owing = new Set<Cell>()
-  #progressOfOthers = 0
+  /** The actors that `handle` has left in the turn of an earlier tell. */
+  readonly #inTells = new Set<Cell>()
+  /** Set when a key's actor gives its messages back to its router. */
+  hasReturned = false
   /** When a step has first found each of these turns open. */
   readonly #openSince = new Map<Turn, number>()
   readonly #silentThreads = new Set<number>()
@@ -30,29 +40,34 @@ export class AcceptedMessages {
     this.#core = core
   }
 
-  get progress(): number {
-    return this.#owing.values().reduce((sum, { extra }) => sum + extra!.owed!.progress, this.#progressOfOthers)
-  }
-
   /** Waits until the routers have passed on what they have now. Resolves with their `countTurns`. */
   async passOn(): Promise<number> {
     const routers = [...this.#core.directory].filter(isRouter)
     await this.#handle(routers)
     return countTurns(routers)
   }
-  /** Waits until the other actors have handled what they have now. Resolves with the number whose messages may be elsewhere. */
+  /**
+   * Waits until the other actors have handled what they have now. Resolves with 0, unless some messages have gone
+   * elsewhere since the last call. The result then grows with the number of messages that wait on this thread.
+   */
   async handle(): Promise<number> {
     const cells = await this.#handle([...this.#core.directory].filter(cell => !isRouter(cell)))
-    return cells.filter(cell => cell.status === 'moved' || (cell.extra!.as !== undefined && !isAlive(cell))).length
+    for (const cell of cells) if (cell.extra!.owed!.hasOpenTell) this.#inTells.add(cell)
+    const areElsewhere = this.hasReturned || cells.some(({ status }) => status === 'moved')
+    this.hasReturned = false
+    return areElsewhere ? 1 + countWaiting([...this.#core.directory].filter(hasUsersMessages)) : 0
+  }
+  /** Waits for the turns of earlier tells that `handle` has left open. */
+  async finishTells(): Promise<void> {
+    await Promise.all(Array.from(this.#inTells, cell => OwedMessages.of(cell).tellsEnded()))
   }
   async #handle(cells: readonly Cell[]): Promise<Cell[]> {
     const busy = this.#busyOf(cells)
     const handle = async (cell: Cell): Promise<void> => {
-      const owed = OwedMessages.of(cell)
       this.#owing.add(cell)
-      await owed.handled()
+      await OwedMessages.of(cell).handled()
       if (this.#core.phase.isStopping || this.#core.phase.isRetired || !this.#owing.delete(cell)) return
-      this.#progressOfOthers += owed.progress + 1
+      this.#core.closeStages.onOwedMessageTaken()
     }
     await Promise.all(busy.map(handle))
     return busy

@@ -47,7 +47,7 @@ export interface JobLimits {
 
 export type CloseRequest =
   /** The thread replies after this step of `AcceptedMessages`, with its result. */
-  | { readonly stage: 'messages'; readonly step: 'passOn' | 'handle' | 'settle' }
+  | { readonly stage: 'messages'; readonly step: 'passOn' | 'handle' | 'finishTells' | 'settle' }
   /** The thread replies when other nodes have its frames. */
   | { readonly stage: 'deliver'; readonly withinMs: number }
   /** The reply lists what the thread's actors have dropped, and those that have left messages from before the close. */
@@ -88,7 +88,7 @@ export type CloseRequest =
   | { readonly stage: 'resources'; readonly withinMs: number }
 
 /** The reply to the stage `dropped`. */
-export type Leftovers = [dropped: Dropped, unhandled: [actor: CutOff, messages: number][]]
+export type Leftovers = [dropped: Dropped, unhandled: [actor: CutOff, messages: number][], hasCutTell: boolean]
 
 export class CloseStages {
   readonly #core: SupervisionThread
@@ -118,13 +118,13 @@ export class CloseStages {
   hasCutWork = false
   readonly recalls: RecalledServices
   readonly dropped: DroppedMessages
-  readonly #accepted: AcceptedMessages
+  readonly accepted: AcceptedMessages
 
   constructor(core: SupervisionThread) {
     this.#core = core
     this.recalls = new RecalledServices(core)
     this.dropped = new DroppedMessages(core)
-    this.#accepted = new AcceptedMessages(core)
+    this.accepted = new AcceptedMessages(core)
   }
 
   // ── what the life cycle reports ───────────────────────────────────────────────────────────────────────────────
@@ -132,6 +132,10 @@ export class CloseStages {
   /** How many actors of this thread have a `stopping` hook that has not ended, or may need the stage `shields`. */
   get pendingHooks(): number {
     return this.#hooked.size + this.#shielded.size + this.#jobs.size
+  }
+  /** A message that a stop owes counts too, as the close may wait behind that stop. In later stages only hooks count. */
+  onOwedMessageTaken(): void {
+    if (!this.#core.phase.isStopping) this.#progress++
   }
   trackJob(cell: Cell, isRunning: boolean): void {
     if (isRunning) this.#jobs.add(cell)
@@ -192,9 +196,9 @@ export class CloseStages {
   run(request: CloseRequest): unknown {
     switch (request.stage) {
       case 'messages':
-        return this.#accepted[request.step]()
+        return this.accepted[request.step]()
       case 'deliver':
-        return this.#accepted.deliver(request.withinMs)
+        return this.accepted.deliver(request.withinMs)
       case 'dropped':
         return this.#leftovers()
       case 'steps':
@@ -225,7 +229,7 @@ export class CloseStages {
       case 'finish':
         return this.#finish(request.graceMs)
       case 'progress':
-        return this.#progress + this.#accepted.progress
+        return this.#progress
       case 'cutOff':
         return this.#cutOff(request.of)
       case 'resources':
@@ -234,8 +238,9 @@ export class CloseStages {
   }
 
   #leftovers(): Leftovers {
-    const unhandled = this.#accepted.takeUnhandled()
-    return [this.dropped.take(), unhandled.map(([cell, count]) => [describe(cell, 'unhandled'), count])]
+    const unhandled = this.accepted.takeUnhandled()
+    const { dropped } = this
+    return [dropped.take(), unhandled.map(([cell, count]) => [describe(cell, 'unhandled'), count]), dropped.hasCutTell]
   }
 
   async #finishSteps(ms: number): Promise<void> {
@@ -310,7 +315,7 @@ export class CloseStages {
     // Pinned actors of a leaving node serve for a while yet, and start keys for that.
     if (this.#core.phase.isRetired) this.#stoppedRanks.clear()
     this.#noteUnhandled()
-    this.#accepted.endOverdueTurns()
+    this.accepted.endOverdueTurns()
   }
 
   #startHooks(): void {
@@ -353,7 +358,7 @@ export class CloseStages {
     const cancel = this.#core.later(graceMs, () => {
       for (const cell of chosen.flatMap(treeOf)) if (cell.status !== 'moved') beginStopping(cell, 'stopped', undefined)
     })
-    this.#accepted.endOverdueTurns(cell => this.#stopping.has(topOf(cell)))
+    this.accepted.endOverdueTurns(cell => this.#stopping.has(topOf(cell)))
     await Promise.all(chosen.flatMap(top => this.#stopping.get(top) ?? []))
     cancel()
   }

@@ -49,7 +49,7 @@ export interface Ending {
   readonly actorsOn: (thread: number) => number
   /** The actors that the stages have cut off so far. */
   readonly cutOff: CutOff[]
-  /** Called if the shutdown has cut a job, a shield or a step. */
+  /** Called if the shutdown has cut a job, a shield, a step or the turn of an earlier tell. */
   readonly onWorkCut: () => void
   /** True once a close has taken over from this leave. */
   readonly isOvertaken: () => boolean
@@ -62,8 +62,10 @@ const REPLY_MARGIN_MS = 200
 const PROGRESS_INTERVAL_MS = 100
 /** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
-/** An earlier message is followed through at most this many routers, and as many moves. Then it counts as a caused one. */
+/** An earlier message is followed through at most this many routers. Then it counts as a caused one. */
 const MAX_HOPS = 4
+/** Messages that move, or pass to a key's next actor, are followed until this many rounds have not made them fewer. */
+const MAX_VAIN_ROUNDS = 4
 const MAX_SETTLE_PAUSE_MS = 8
 /** What a plain close gives a service that has never taken its signal. */
 const SIGNALLESS_SERVICE_MS = 1_000
@@ -134,6 +136,8 @@ export class Close {
    * thread was blocked is not included.
    */
   #stalledMs = 0
+  /** True if `finishWork` has given up, so that messages may still pass between threads. */
+  #isUnsettled = false
   /** For each thread that has finished the last stage: whether it has resources to close. */
   readonly #hasResources = new Map<number, boolean>()
 
@@ -167,11 +171,15 @@ export class Close {
     const hasStalled = await this.#handleEarlier({ isLate, blockedMs })
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
-    await Promise.all([this.finishJobs(jobs), other])
+    // The turn of an earlier tell gets as long as a job. Its last seconds are those of the caused messages.
+    const tells = { isLate: () => platform.now() >= jobs.until - CAUSED_MESSAGES_MS, blockedMs }
+    const tellsEnded = hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
+    await Promise.all([this.finishJobs(jobs), tellsEnded, other])
     const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)
     const caused = { isLate: () => platform.now() >= causedUntil, blockedMs }
     do if (!hasStalled) await this.#handleCaused(caused)
     while ((await this.finishJobs(jobs)) && !caused.isLate())
+    this.#isUnsettled = hasStalled || caused.isLate()
     const withinMs = Math.min(STALL_TIMEOUT_MS, until - platform.now())
     await this.#step({ stage: 'deliver', withinMs }, { isLate: () => platform.now() >= until, blockedMs })
     for (const thread of this.threads.filter(thread => this.#areSilent([thread], blockedMs)))
@@ -180,13 +188,14 @@ export class Close {
   }
   /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */
   async #handleEarlier(limits: MessageLimits): Promise<boolean> {
-    for (let moves = 0; moves < MAX_HOPS; moves++) {
+    for (let rounds = 0, fewest = Infinity; rounds < MAX_VAIN_ROUNDS; rounds++) {
       for (let hops = 0, before = NaN, turns = 0; hops < MAX_HOPS && turns !== before; hops++) {
         before = turns
         turns = await this.#messageStep('passOn', limits)
       }
-      const moved = await this.#messageStep('handle', limits)
-      if (moved === 0 || limits.isLate()) break
+      const left = await this.#messageStep('handle', limits)
+      if (left === 0 || limits.isLate()) break
+      if (left < fewest) [fewest, rounds] = [left, 0]
     }
     return limits.isLate()
   }
@@ -227,17 +236,16 @@ export class Close {
   async reportDropped(): Promise<number> {
     if (this.#ending.messages === 'drop') return 0
     const threads = this.#responsive
-    const answers = await this.#ask<Leftovers>(
-      threads,
-      { stage: 'dropped' },
-      (waitedMs, waiting) =>
-        this.#areSilent(waiting, Math.min(CUT_OFF_TIMEOUT_MS, this.#times.totalMs)) || waitedMs >= CUT_OFF_TIMEOUT_MS,
-    )
+    const givesUp: GivesUp = (waitedMs, waiting) =>
+      this.#areSilent(waiting, Math.min(CUT_OFF_TIMEOUT_MS, this.#times.totalMs)) || waitedMs >= CUT_OFF_TIMEOUT_MS
+    if (this.#isUnsettled) await this.#ask(threads, { stage: 'flush', threads }, givesUp)
+    const answers = await this.#ask<Leftovers>(threads, { stage: 'dropped' }, givesUp)
     logDropped(
       this.#core,
       'shutdown',
       [...answers.values()].flatMap(([dropped]) => dropped),
     )
+    if (answers.values().some(([, , hasCutTell]) => hasCutTell)) this.#ending.onWorkCut()
     const unhandled = [...answers.values()].flatMap(([, actors]) => actors)
     const known = new Set(this.#ending.cutOff.map(({ actor }) => actor))
     for (const [cutOff] of unhandled) if (!known.has(cutOff.actor)) this.#ending.cutOff.push(cutOff)

@@ -21,6 +21,8 @@ const MAX_LISTED = 10
 export class DroppedMessages {
   readonly #core: SupervisionThread
   readonly #counts = new Map<string, Dropped[number]>()
+  /** True if a shutdown has cut the turn of a tell that was sent before it. */
+  hasCutTell = false
 
   constructor(core: SupervisionThread) {
     this.#core = core
@@ -39,6 +41,7 @@ export class DroppedMessages {
     const { extra, address } = cell
     extra?.owed?.onStopping()
     if (!this.#isCounted(cell) || !hasUsersMessages(cell) || isRouter(cell) || managesOwnWork(cell)) return
+    if (this.#isClosing && extra?.owed?.hasOpenTell) this.hasCutTell = true
     for (const { method } of extra?.pipes?.values() ?? []) this.#add('pending pipe', nameOf(address, method))
     for (const { head, method, after } of openTurns(cell))
       if ((head & ASKED) === 0 && after === undefined) this.#add('running turn', nameOf(address, method.name))

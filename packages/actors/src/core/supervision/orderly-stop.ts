@@ -70,7 +70,8 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
 async function handledOrStalled(cell: Cell, owed: OwedMessages): Promise<void> {
   const handled = owed.handled().then(() => true)
   for (let before = -1; before !== owed.progress || openTurns(cell).length > 0;) {
-    before = owed.progress
+    // After a turn has timed out, its actor may need a moment to start again.
+    before = openTurns(cell).length > 0 ? -1 : owed.progress
     if (await withTimeout(cell.core, STALL_TIMEOUT_MS, handled)) return
   }
 }

@@ -35,6 +35,7 @@ export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
     queue === undefined ? [] : takeRouted(cell, queue),
   )
   if (routed.length === 0) return
+  threadOf(cell).closeStages.accepted.hasReturned = true
   const queue = (router.extra!.interleavedQueue ??= core.newMailbox())
   for (const [message, bytes, trace] of routed.toReversed()) queue.unshift(message, bytes, trace)
   core.scheduler.enqueue(router)

@@ -49,6 +49,7 @@ export interface TurnThread extends ActorThread {
   readonly stateChecks: ActorThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   readonly closeStages: {
     trackShields(cell: Cell, isOpen: boolean): void
+    onOwedMessageTaken(): void
     readonly dropped: { onTell(group: string, method: string): void }
     readonly recalls: { recallReader(sender: Cell, chan: object): void; isOnCall(cell: Cell): boolean }
   }

@@ -1,7 +1,7 @@
 // Tracks the messages that an actor must handle before an orderly end: a stop, a close or a leave.
 //
 // Invariants:
-// - Only the messages that wait at a `mark` are owed, so the wait for them ends under any traffic.
+// - Only the messages that wait at the call of `handled` are owed, so the wait for them ends under any traffic.
 // - Timers are never owed, and their turns do not make an actor busy, as a periodic timer would never let it end.
 // - Every wait ends when its actor stops or moves.
 import { Address } from '../../actors/address.ts'
@@ -64,6 +64,10 @@ const waitingIn = (cell: Cell): number[] =>
     (queue, at) => (at < 2 || queue?.some(call => !(call instanceof UserTimer)) ? queue?.count : 0) ?? 0,
   )
 
+/** How many messages wait at these actors. */
+export const countWaiting = (cells: readonly Cell[]): number =>
+  cells.reduce((sum, cell) => waitingIn(cell).reduce((a, b) => a + b, sum + heldBy(cell)), 0)
+
 /** How many messages a router has taken, and not passed on yet. */
 function heldBy({ extra, address, state, status }: Cell): number {
   const count = extra?.group !== undefined && status === 'running' ? traitsOf(address.protocol)?.heldTells : undefined
@@ -105,8 +109,18 @@ export class OwedMessages {
     await this.#until(() => this.#countHeld() === 0)
     for (const job of cell.extra!.supervisor?.queuedJobs ?? []) {
       await this.#until(() => job.data.outcome !== undefined)
-      this.progress++
+      this.#advance()
     }
+  }
+  /** True while the turn of a tell is open that had begun before `handled`, or was owed. */
+  get hasOpenTell(): boolean {
+    return openTurns(this.#cell).some(
+      turn =>
+        turn.serial <= this.#lastTurn && (turn.head & ASKED) === 0 && turn.after === undefined && !isOfTimer(turn),
+    )
+  }
+  tellsEnded(): Promise<void> {
+    return this.#until(() => !this.hasOpenTell)
   }
   idle(): Promise<void> {
     return this.#until(() => !isBusy(this.#cell))
@@ -131,7 +145,11 @@ export class OwedMessages {
     if (this.#queued[at] === 0) return
     this.#queued[at]!--
     this.#lastTurn = this.#cell.turns + 1
+    this.#advance()
+  }
+  #advance(): void {
     this.progress++
+    this.#cell.core.closeStages.onOwedMessageTaken()
   }
   /** Called before the actor's queues are emptied. */
   onStopping(): void {
@@ -164,7 +182,7 @@ export class OwedMessages {
     const held = heldBy(this.#cell)
     const passed = Math.min(this.#held, Math.max(0, this.#lastHeld - held))
     this.#lastHeld = held
-    this.progress += passed
+    if (passed > 0) this.#advance()
     return (this.#held -= passed)
   }
   #isOwed(turn: Turn): boolean {
