@@ -86,6 +86,50 @@ test('tells to many actors with short mailboxes are refused, too, and ready() wa
     expect(await Promise.all(all.map(async to => (await to.ask.tally()).taken))).toEqual(sent)
   }))
 
+const stage = behavior(import.meta, {
+  name: 'stage',
+  state: (next: Sink) => ({ next }),
+  handlers: {
+    take: (ctx, n: number, ballast?: string) => ctx.state.next.tell.take(n, ballast),
+    async takeSlowly(ctx, n: number, isPaced: boolean, ballast: string) {
+      await select({ worked: after(50) })
+      if (isPaced) await ctx.state.next.ready()
+      ctx.state.next.tell.take(n, ballast)
+    },
+  },
+})
+
+test.each<[string, (sim: Simulation, next: Sink) => Promise<unknown>]>([
+  ['an actor', (sim, next) => sim.spawn(stage, next, { on: thread(1) })],
+  ['two actors', async (sim, next) => sim.spawn(stage, (await sim.spawn(stage, next)) as never)],
+  ['a pool', (sim, next) => sim.spawn(pool(stage, { size: 1 }), next)],
+  ['a key', async (sim, next) => (await sim.spawn(sharded(stage, { init: next, shards: 1 }))).at('key')],
+])('a backlog behind %s refuses the first sender, and no handler in between', (_what, spawn) =>
+  run(async sim => {
+    const last = await sim.spawn(sink, undefined, { on: thread(2) })
+    const first = (await spawn(sim, last)) as Sink
+    const release = await hold(sim, last)
+    const sent = await flood(first, 3_000, () => sim.sleep(300))
+    expect(sent).toBeLessThan(3_000)
+    release()
+    await sim.sleep(5_000)
+    expect(await last.ask.tally()).toEqual({ taken: sent, inOrder: true })
+  }),
+)
+
+test.each([false, true])('handlers whose own messages fill the budget pass them all on, with ready(): %s', isPaced =>
+  run(async sim => {
+    const last = await sim.spawn(sink, undefined, { on: thread(0) })
+    const all = await Promise.all(Array.from({ length: 100 }, () => sim.spawn(stage, last, { on: thread(0) })))
+    let sent = 0
+    expect(() => {
+      for (; sent < MANY; sent++) all[sent % all.length]!.tell.takeSlowly(sent, isPaced, 'x'.repeat(500))
+    }).toThrow(MailboxFull)
+    await sim.sleep(10_000)
+    expect((await last.ask.tally()).taken).toBe(sent)
+  }),
+)
+
 test('a handler that has just moved is refused, and loses nothing', () =>
   run(async sim => {
     const to = await sim.spawn(sink, undefined, { on: thread(0) })

@@ -21,7 +21,10 @@ const MARKS = 4096
 /** In place of a thread's KiB: the thread has ended, and may publish nothing more. */
 const ENDED = -1
 
-// The shared words. A mark holds 1 + the id of the thread that has set it.
+/** An actor's pressure. One that feeds a backlog has called an actor that has or feeds one. */
+export const [NO_BACKLOG, FEEDS_BACKLOG, HAS_BACKLOG] = [0, 1, 2]
+
+// The shared words. A mark holds a pressure times THREAD_IDS, plus the id of the thread that has set it.
 export const IS_TIGHT = 0
 const THREAD_COUNT = 1
 const LIMIT_KIB = 2
@@ -114,17 +117,20 @@ export class MessageBudget {
     return share
   }
 
-  /** Shows all threads that an actor of this one has a backlog, or no longer has. Actors may share a mark. */
-  mark(actor: ActorKey, hasBacklog: boolean): void {
-    if (hasBacklog) Atomics.store(this.words, markAt(actor), this.#thread + 1)
-    else Atomics.compareExchange(this.words, markAt(actor), this.#thread + 1, 0)
+  /** Shows all threads the pressure of an actor of this one. Actors may share a mark. */
+  mark(actor: ActorKey, pressure: number): void {
+    const at = markAt(actor)
+    const mark = Atomics.load(this.words, at)
+    if (pressure !== NO_BACKLOG) Atomics.store(this.words, at, pressure * THREAD_IDS + this.#thread)
+    else if (mark % THREAD_IDS === this.#thread) Atomics.compareExchange(this.words, at, mark, 0)
   }
   publishMarkCount(count: number): void {
     Atomics.store(this.words, THREADS_AT + this.#thread * THREAD_WORDS + MARK_COUNT, count)
   }
-  isMarked(actor: ActorKey): boolean {
-    const thread = Atomics.load(this.words, markAt(actor)) - 1
-    return thread >= 0 && Atomics.load(this.words, THREADS_AT + thread * THREAD_WORDS + USED_KIB) !== ENDED
+  pressureOf(actor: ActorKey): number {
+    const mark = Atomics.load(this.words, markAt(actor))
+    const hasEnded = Atomics.load(this.words, THREADS_AT + (mark % THREAD_IDS) * THREAD_WORDS + USED_KIB) === ENDED
+    return hasEnded ? NO_BACKLOG : Math.floor(mark / THREAD_IDS)
   }
   /** True if other nodes must keep their messages for a thread of this process. They cannot see the marks. */
   isClosedTo(thread: number): boolean {

@@ -4,7 +4,8 @@
 // Invariants:
 // - A buffer is never reused, so the bytes of a record stay valid after it has left the queue.
 // - A record's bytes start on a word boundary.
-// - The budget counts each buffer, with its objects, until its last record has left.
+// - The budget counts a record until it has left, and not the unused parts of buffers. So a message that passes from one
+//   queue to another needs no further room.
 import { copyBytes, MAX_LOOP_COPY_BYTES } from './buffers.ts'
 import type { MessageBudget } from './message-budget.ts'
 import type { Packed } from './platform.ts'
@@ -75,6 +76,7 @@ export class PackedQueue<T> {
     if (length > MAX_LOOP_COPY_BYTES) copyBytes(body!.bytes, body!.start, body!.end, bytes, start)
     else for (let i = 0; i < length; i++) bytes[start + i] = body!.bytes[body!.start + i]!
     chunk.written += wordsFor(length)
+    this.#budget?.addPacked(4 * wordsFor(length))
     this.count++
   }
   #chunkFor(words: number): Chunk<T> {
@@ -83,27 +85,25 @@ export class PackedQueue<T> {
     const usual = Math.min(MAX_CHUNK_BYTES, last === undefined ? MIN_CHUNK_BYTES : 2 * last.bytes.length)
     // A whole number of such records fits, so that large ones of one size leave no gap.
     const chunk = new Chunk<T>(4 * words * Math.max(1, Math.floor(usual / (4 * words))))
-    this.#charge(chunk, 1)
+    this.#budget?.addHeap(CHUNK_HEAP_BYTES)
     if (last === undefined) this.#first = chunk
     else last.next = chunk
     return (this.#last = chunk)
-  }
-  #charge({ bytes, objects }: Chunk<T>, sign: 1 | -1): void {
-    this.#budget?.addPacked(sign * bytes.length)
-    this.#budget?.addHeap(sign * (CHUNK_HEAP_BYTES + OBJECT_HEAP_BYTES * (objects.length - 1)))
   }
 
   /** Takes the oldest record. The queue must not be empty. */
   shift(): PackedRecord<T> {
     const chunk = this.#first!
     const record = chunk.recordAt(this.#read)
-    this.#read += wordsFor(record.end - record.start)
+    const words = wordsFor(record.end - record.start)
+    this.#read += words
+    this.#budget?.addPacked(-4 * words)
     this.count--
     if (this.#read === chunk.written) {
       this.#read = 0
       this.#first = chunk.next
       if (chunk === this.#last) this.#last = undefined
-      this.#charge(chunk, -1)
+      this.#budget?.addHeap(-CHUNK_HEAP_BYTES - OBJECT_HEAP_BYTES * (chunk.objects.length - 1))
     }
     return record
   }

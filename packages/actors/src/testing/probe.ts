@@ -9,6 +9,7 @@
 import { setImmediate } from 'node:timers'
 import { ActorRef } from '../core/actors/ref.ts'
 import { Address } from '../core/actors/address.ts'
+import type { LiveActor } from '../core/actors/live-actor.ts'
 import type { Asker } from '../core/actors/ask.ts'
 import { argumentList } from '../core/actors/caller.ts'
 import { type BehaviorValue, source } from '../core/behaviors/definition.ts'
@@ -180,8 +181,8 @@ class ProbeCore extends Core implements Recorder {
   override stop(address: Address, drain: boolean): Promise<void> {
     return address.home === OTHER_THREAD ? Promise.resolve() : super.stop(address, drain)
   }
-  override ready(address: Address): Promise<void> {
-    return address.home === OTHER_THREAD ? Promise.resolve() : super.ready(address)
+  override ready(address: Address, owner: LiveActor | undefined): Promise<void> {
+    return address.home === OTHER_THREAD ? Promise.resolve() : super.ready(address, owner)
   }
 
   #send(to: Address, method: number, shape: number, argument: unknown): void {

@@ -75,7 +75,7 @@ export interface ActorThread extends BehaviorThread {
   emit(event: string, data: unknown): void
 
   // ── other operations on an actor, local or remote ──────────────────────────────────────────────────────────────
-  ready(address: Address): Promise<void>
+  ready(address: Address, owner: LiveActor | undefined): Promise<void>
   /** Returns the promise. A simulation notes that the calling code waits for `what`. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
   move(address: Address, to: number, within?: number): Promise<void>

@@ -4,6 +4,8 @@
 // Invariants:
 // - Only senders to actors with a backlog are refused at first, so the handlers that work it off can still call others.
 // - A router counts as having the backlog of the actor that it has forwarded to.
+// - A refusal in a handler would waste the accepted message that it handles. So handlers have a reserve, and other code is
+//   refused before that is used, also at the actors that feed a backlog.
 // - Troupe's own messages, and those that only pass through this thread, are never refused.
 import type { Address } from '../actors/address.ts'
 import { routedCall } from '../actors/call.ts'
@@ -14,7 +16,7 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import { isEssential, traitsOf } from '../behaviors/traits.ts'
 import { type ActorId, MailboxFull, OVERLOAD, type TroupeError } from '../errors.ts'
 import { inMessage } from '../actors/display-names.ts'
-import { IS_TIGHT, TIGHT_SHARE } from '../message-budget.ts'
+import { FEEDS_BACKLOG, HAS_BACKLOG, IS_TIGHT, NO_BACKLOG, TIGHT_SHARE } from '../message-budget.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { MessagingThread } from './thread.ts'
 
@@ -22,10 +24,14 @@ import type { MessagingThread } from './thread.ts'
 const CHECK_INTERVAL_MS = 20
 /** `ready()` waits while this share of the budget is used, so that the tells that follow it have room. */
 const READY_SHARE = 0.95
+/** Each limit is higher by this share of the budget for a handler. */
+const HANDLER_RESERVE = 0.1
 const ADVICE =
   'too many messages wait in this process, so this one was not sent. ' +
   'In a loop, write: if (i % 1000 === 0) await ref.ready(). For more room, set messageMemory in createSystem'
 
+const isHandler = (sender: LiveActor | undefined): sender is Cell =>
+  sender !== undefined && (sender as Cell).extra?.run === undefined
 const isRouted = ({ protocol }: Address, method: string): boolean => protocol.routesKeys && method === ROUTE
 
 /** False for Troupe's own handlers, and for those that keep or end a lease. */
@@ -34,8 +40,8 @@ const isRefusable = (protocol: Protocol, handler: string): boolean =>
 
 export class Backpressure {
   readonly #core: MessagingThread
-  /** The actors of this thread that are marked as having a backlog, each with the test whether it still has. */
-  readonly #marked = new Map<Address, () => boolean>()
+  /** The actors of this thread that are marked, each with the function that gives its pressure now. */
+  readonly #marked = new Map<Address, () => number>()
 
   constructor(core: MessagingThread) {
     this.#core = core
@@ -43,7 +49,8 @@ export class Backpressure {
 
   /** Returns the error for a message that must not be sent now. */
   refusalOf(to: Address, owner: LiveActor | undefined, method: number, argument: unknown): TroupeError | undefined {
-    if (!this.#isFull(to)) return undefined
+    if (isHandler(owner)) this.#mark(owner.address, () => Math.min(FEEDS_BACKLOG, this.#pressureOf(to)))
+    if (!this.#isFull(to, owner)) return undefined
     const { platform, failures, groups } = this.#core
     const name = platform.methods.text(method)
     const handler = this.#userHandlerOf(to, owner, name, argument)
@@ -54,22 +61,24 @@ export class Backpressure {
     return failures.makeThrottled(() => new MailboxFull(`${inMessage(actor, handler)}: ${ADVICE}`, about))
   }
   /** Resolves when messages for the actor are no longer refused. */
-  async untilRoom(to: Address): Promise<void> {
+  async untilRoom(to: Address, owner: LiveActor | undefined): Promise<void> {
     const core = this.#core
-    while (this.#isFull(core.routes.of(to), READY_SHARE) && !core.phase.isStoppingAll)
+    while (this.#isFull(core.routes.of(to), owner, READY_SHARE) && !core.phase.isStoppingAll)
       await new Promise<void>(done => core.later(CHECK_INTERVAL_MS, done))
   }
-  #isFull(to: Address, maxShare = 1): boolean {
-    const share = this.#core.platform.budget.measure()
-    return share >= maxShare || (share >= TIGHT_SHARE && this.#hasBacklog(to))
+  #isFull(to: Address, sender: LiveActor | undefined, maxShare = 1): boolean {
+    const [reserve, refusedAt] = isHandler(sender) ? [HANDLER_RESERVE, HAS_BACKLOG] : [0, FEEDS_BACKLOG]
+    const share = this.#core.platform.budget.measure() - reserve
+    return share >= maxShare || (share >= TIGHT_SHARE && this.#pressureOf(to) >= refusedAt)
   }
-  /** True if many messages wait in the actor's mailbox, or on this thread for their way to it. */
-  #hasBacklog(to: Address): boolean {
+  /** An actor has a backlog if many messages wait in its mailbox, or on this thread for their way to it. */
+  #pressureOf(to: Address): number {
     const { platform, routes, limits } = this.#core
-    if (platform.budget.isMarked(to)) return true
-    if (to.cell !== undefined) return false
-    const waiting = (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
-    return waiting > limits.paced.bytes
+    if (to.cell === undefined) {
+      const waiting = (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
+      if (waiting > limits.paced.bytes) return HAS_BACKLOG
+    }
+    return platform.budget.pressureOf(to)
   }
   /** Returns the handler that a message calls, or undefined if the message must not be refused. */
   #userHandlerOf(to: Address, owner: LiveActor | undefined, method: string, argument: unknown): string | undefined {
@@ -88,28 +97,31 @@ export class Backpressure {
 
   /** Called while the budget is tight, for an actor whose mailbox is beyond its paced limits. */
   noteBacklog(cell: Cell): void {
-    if (!this.#marked.has(cell.address)) this.#mark(cell.address, () => cell.hasBacklog)
+    this.#mark(cell.address, () => (cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG))
   }
   /** Called while the budget is tight, for each message that `router` forwards. */
   noteForward(router: Address, to: Address): void {
-    if (!this.#marked.has(router) && this.#hasBacklog(to)) this.#mark(router, () => this.#hasBacklog(to))
+    this.#mark(router, () => this.#pressureOf(to))
   }
-  #mark(actor: Address, hasBacklog: () => boolean): void {
+  /** Marks an actor, unless it has as high a pressure already. */
+  #mark(actor: Address, pressureNow: () => number): void {
     const { budget } = this.#core.platform
+    const pressure = pressureNow()
+    if (pressure <= (this.#marked.get(actor)?.() ?? NO_BACKLOG)) return
     if (this.#marked.size === 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
-    this.#marked.set(actor, hasBacklog)
-    budget.mark(actor, true)
+    this.#marked.set(actor, pressureNow)
+    budget.mark(actor, pressure)
     budget.publishMarkCount(this.#marked.size)
   }
   #check(): void {
     const { budget } = this.#core.platform
-    for (const [actor, hasBacklog] of this.#marked) {
-      if (budget.words[IS_TIGHT] !== 0 && hasBacklog()) continue
+    for (const [actor, pressureNow] of this.#marked) {
+      if (budget.words[IS_TIGHT] !== 0 && pressureNow() !== NO_BACKLOG) continue
       this.#marked.delete(actor)
-      budget.mark(actor, false)
+      budget.mark(actor, NO_BACKLOG)
     }
     // A mark may have been cleared for another actor that shares it.
-    for (const actor of this.#marked.keys()) budget.mark(actor, true)
+    for (const [actor, pressureNow] of this.#marked) budget.mark(actor, pressureNow())
     budget.publishMarkCount(this.#marked.size)
     if (this.#marked.size > 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
   }
