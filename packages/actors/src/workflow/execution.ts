@@ -235,6 +235,7 @@ export class Execution {
     const { replayedGlobals, seedAt } = this.#facts
     this.#dateTime = Math.max(this.#dateTime, moment[1])
     this.#reaction = new SeededValues(replayedGlobals, this.#dateTime, () => seedAt(moment))
+    if (this.#facts.onRandomBytes !== undefined) replayedGlobals.watchRandomBytes()
     replayedGlobals.beginReaction()
   }
 

@@ -222,7 +222,7 @@ export class Run implements StepOwner, EndingRun {
       },
       onLostSignal: objectTo,
       // a crash test lists all such calls itself
-      onRandomBytes: why => void (observers.has(store.keyData.core) || objectTo(why)),
+      ...(!observers.has(store.keyData.core) && { onRandomBytes: objectTo }),
       undoQuestions: (...step) => undoQuestions(store.keyData, ...step),
       copy: value => store.copy(value, 'result'),
     }

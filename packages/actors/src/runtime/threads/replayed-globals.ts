@@ -69,10 +69,12 @@ export const replayedGlobals: ReplayedGlobals = {
     install()
     replaceDate()
     for (const name of RACES) if (!(REPLACED in Promise[name])) reportRaces(name)
-    reportBytes(crypto, 'getRandomValues')
-    if (BYTE_SOURCES.filter(name => reportBytes(nodeCrypto(), name)).length > 0) updateNamedImports()
     reactions++
     void afterMicrotasks().then(endReaction)
+  },
+  watchRandomBytes() {
+    reportBytes(crypto, 'getRandomValues')
+    if (BYTE_SOURCES.filter(name => reportBytes(nodeCrypto(), name)).length > 0) updateNamedImports()
   },
   // not `randomBytes`, which would be reported
   newSecret: () => nodeCrypto().generateKeySync('aes', { length: 128 }).export().toString('base64url'),
