@@ -189,7 +189,7 @@ describe('an actor whose started hook meets overload', () => {
       async (ref, sim) => {
         await ref.move(thread(2))
         const since = sim.now()
-        await ref.stop()
+        await ref.stop({ drain: false })
         expect(sim.now() - since).toBeLessThan(1_500)
       },
       async () => expect(calls.hooks).toEqual(['stopping: moved', 'started: moved', 'stopping: stopped']),

@@ -76,7 +76,9 @@ async function main(args: readonly string[]): Promise<number> {
 /** Runs the replay and returns its result, which is partial if the replay was interrupted. */
 async function runReplay(options: Options & { path: string }, progress: Progress): Promise<ReplayOutcome> {
   await using nodes = new Nodes(options.nodes, options.threads, options.over)
-  await using system = await createSystem({ threads: options.threads, ...nodes.self })
+  const system = await createSystem({ threads: options.threads, ...nodes.self })
+  // Flights are left in the air only after a failure, and are then of no use.
+  await using _closing = { [Symbol.asyncDispose]: () => system.close({ drain: false }) }
   await nodes.together(system)
   const start = now()
   const pauses: number[] = []
