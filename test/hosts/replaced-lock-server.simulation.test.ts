@@ -58,3 +58,25 @@ test.for(['name', 'key'])('a server that is stopped and started again under its 
     expect(await grants(last)).toBe(true)
   }),
 )
+
+test('spawns that lose the race for a name neither delay the winner nor hide its leases', () =>
+  simulateNodes(
+    3,
+    async cluster => {
+      const spawn = (node: string) => cluster.system(node).spawn(lockServer, init, { name: 'locks' })
+      const winner = await Promise.any(['a', 'b', 'c'].map(spawn))
+      await expect(spawn('b')).rejects.toThrow()
+      expect(await grants(winner)).toBe(true)
+      await cluster.system('a').sleep(2 * LONGEST_MS)
+      expect(await grants(winner, 5_000)).toBe(true)
+      await winner.stop()
+      const next = await spawn('b')
+      expect(await grants(next)).toBe(false)
+      await cluster.system('a').sleep(5_500)
+      expect(await grants(next)).toBe(true)
+      await cluster.system('a').sleep(10)
+      await next.stop()
+      expect(await grants(await spawn('c'))).toBe(true)
+    },
+    { steps: 200_000 },
+  ))
