@@ -14,8 +14,8 @@ export const journal: Entry[] = []
 /** The simulation's time, which is the same for all nodes. */
 export const clock = { now: (): number => 0, sleep: (_ms: number): Promise<void> => Promise.resolve() }
 
-export const Refused = refusal('refused')
-export const published = event<number>('published')
+const Refused = refusal('refused')
+const published = event<number>('published')
 
 export const publisher = behavior(import.meta, {
   name: 'publisher',
@@ -23,7 +23,7 @@ export const publisher = behavior(import.meta, {
   handlers: { publish: (ctx, id: number) => published.emit(ctx, id) },
 })
 
-export const child = behavior(import.meta, {
+const child = behavior(import.meta, {
   name: 'child',
   state: () => ({ count: 0 }),
   handlers: {

@@ -38,7 +38,7 @@ test('they keep it on another node', () =>
 
 test('the init, the arguments and the timers of a replica have a prototype', () =>
   simulate(1, async sim => {
-    const ref: any = await sim.spawn(replicated(echo, { name: 'echo', replicas: 1, durable: false }), groups() as never)
+    const ref: any = await sim.spawn(replicated(echo, { name: 'echo', replicas: 1, durable: false }), groups())
     await ref.ask.echo(groups())
     await ref.ask.later()
     await sim.sleep(1_000)

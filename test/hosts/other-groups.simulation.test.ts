@@ -23,10 +23,12 @@ const checking = behavior(import.meta, {
     plan(ctx) {
       // @ts-expect-error -- the amount is a number
       remind(checked(checking, ctx), 'save', { in: 1_000 }, '5')
-      // @ts-expect-error -- the amount is missing
-      expect(() => remind(checked(checking, ctx), 'save', { in: 1_000 })).toThrow('in place of an argument')
       remind(checked(checking, ctx), 'save', null)
       remind(checked(checking, ctx), 'save', { in: 1_000 }, 5)
+    },
+    planWithoutAmount(ctx) {
+      // @ts-expect-error -- the amount is missing
+      remind(checked(checking, ctx), 'save', { in: 1_000 })
     },
     key: ctx => keyOf(ctx),
   },
@@ -49,6 +51,8 @@ test('a tell to the other group is stored with the turn', () =>
   simulate(1, async sim => {
     const accounts = await sim.spawn(sharded(persistent(checking), { shards }))
     await sim.spawn(sharded(persistent(savings), { shards }))
+    sim.on('fault', () => {})
+    await expect(accounts.at('ann').ask.planWithoutAmount()).rejects.toThrow('in place of an argument')
     await accounts.at('ann').ask.plan()
     await sim.store.crashAt(1, 'after')
     const next = sim.restart()

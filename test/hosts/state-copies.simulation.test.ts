@@ -70,24 +70,24 @@ const passing = wrapper(import.meta, { name: 'passing', state: () => 0, around: 
 type Host = (sim: Simulation, cart: (more?: object) => any) => Promise<[ref: any, copy: () => Promise<unknown>]>
 
 const move: Host = async (sim, cart) => {
-  const ref: any = await sim.spawn(cart(), 2 as never, { on: thread(1) })
+  const ref: any = await sim.spawn(cart(), 2, { on: thread(1) })
   let at = 1
   return [ref, () => ref.move(thread((at = 3 - at)))]
 }
 const checkpoint: Host = async (sim, cart) => [
-  await sim.spawn(cart({ name: 'saved', checkpoint: 'turn' }), 2 as never, { on: thread(1) }),
+  await sim.spawn(cart({ name: 'saved', checkpoint: 'turn' }), 2, { on: thread(1) }),
   async () => (sim.loseThread(1), sim.sleep(5_000)),
 ]
 const eviction: Host = async (sim, cart) => {
-  const group: any = await sim.spawn(sharded(cart({ checkpoint: 'turn' }), { idle: 100, init: 2 } as never))
+  const group: any = await sim.spawn(sharded(cart({ checkpoint: 'turn' }), { idle: 100, init: 2 }))
   return [group.at('a'), () => sim.sleep(10_000)]
 }
 const wake: Host = async (sim, cart) => {
-  const group: any = await sim.spawn(sharded(persistent(cart()), { init: 2 } as never))
+  const group: any = await sim.spawn(sharded(persistent(cart()), { init: 2 }))
   return [group.at('a'), () => group.at('a').stop()]
 }
 const timeout: Host = async (sim, cart) => {
-  const ref: any = await sim.spawn(cart(), 2 as never)
+  const ref: any = await sim.spawn(cart(), 2)
   const faults: string[] = []
   running = sim
   sim.on('fault', ({ error }) => faults.push(String(error)))
@@ -134,7 +134,7 @@ test('a key that leaves with its node keeps its getters and dictionaries', () =>
     async cluster => {
       const groups: any[] = []
       for (const name of cluster.names) groups.push(await cluster.system(name).spawn(sharded(traveller)))
-      const single: any = await cluster.system('a').spawn(traveller, undefined as never, { on: node('b') })
+      const single: any = await cluster.system('a').spawn(traveller, undefined, { on: node('b') })
       const refs = [single, ...Array.from('abcdefgh', key => groups[0].at(key))]
       for (const ref of refs) await ref.ask.add(10)
       expect(await cluster.leave('b')).toMatchObject({ left: [] })
@@ -184,7 +184,7 @@ test.for([
 )
 
 test('dates, refs and frozen objects can be stored twice', () =>
-  play(async sim => (await wake(sim, cartWith))[0].ask.change('values')))
+  play(async sim => await expect((await wake(sim, cartWith))[0].ask.change('values')).resolves.toBeUndefined()))
 
 function withClosure(): State {
   const items: string[] = []

@@ -35,7 +35,7 @@ test.for(SIZES.flatMap(size => [0, 1].map(from => ({ size, from }))))(
   ({ size, from }) =>
     simulate(1, async sim => {
       const other = await sim.spawn(sink, undefined, { on: thread(2) })
-      onRead = vi.fn(() => tellList(other))
+      onRead = vi.fn<() => void>(() => tellList(other))
       const ref = await sim.spawn(counter, size, { on: thread(from) })
       await ref.move(thread(2))
       expect([await ref.ask.get(), await ref.ask.heard()]).toEqual([7, ['x'.repeat(size)]])

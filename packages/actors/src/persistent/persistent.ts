@@ -102,6 +102,18 @@ function checked(inner: BehaviorValue): BehaviorValue {
   return inner
 }
 
+/** Waits until the store can take a new group. `mayBeRenamed`: its name comes from its wrappers, which can change. */
+async function openStore(by: Sends, group: string, mayBeRenamed: boolean): Promise<void> {
+  checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
+  await storeOf(by).ready()
+  const { core, cell } = receiver(by)
+  if (cell !== undefined) return
+  const thread = PersistentThread.of(core)
+  await thread.sharing.admitted
+  if (mayBeRenamed) await refuseIfRenamed(thread, group)
+  thread.spawned.add(group)
+}
+
 function persistentValue(inner: BehaviorValue): BehaviorValue {
   const { name, version, options, mailbox, supervision, upgrade } = inner
   const handlers: Record<string, Handler> = {}
@@ -145,16 +157,8 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
     [persistence]: {
       name,
       usersBehavior: () => (hooksByState.has(inner.state) ? undefined : inner),
-      async openStore(by: Sends, group: string, hasDefaultName: boolean) {
-        checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
-        await storeOf(by).ready()
-        const { core, cell } = receiver(by)
-        if (cell !== undefined) return
-        const thread = PersistentThread.of(core)
-        await thread.sharing.admitted
-        if (hasDefaultName && !hooksByState.has(inner.state)) await refuseIfRenamed(thread, group)
-        thread.spawned.add(group)
-      },
+      openStore: (by: Sends, group: string, hasDefaultName: boolean) =>
+        openStore(by, group, hasDefaultName && !hooksByState.has(inner.state)),
       register(by: Sends, group: KeyedRefs) {
         const { core, cell } = receiver(by)
         if (!hooksByState.has(inner.state)) followTurns(core)

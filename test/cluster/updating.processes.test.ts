@@ -3,14 +3,14 @@ import { join } from 'node:path'
 import { behavior, createSystem, node, type System, UnknownMethod } from '@troupe/actors'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ProcessCluster, TestProcess } from '../../../../test/harness/processes.ts'
-import { cleaner, extended, raised, silent } from '../fixtures/updates/older.ts'
+import { ProcessCluster, TestProcess } from '../harness/processes.ts'
+import { cleaner, extended, raised, silent } from '../../packages/actors/test/fixtures/updates/older.ts'
 
 let system: System
 const newer = new ProcessCluster()
 async function start(name: string, cluster: string): Promise<void> {
   const options = { threads: 1, node: { name, cluster, join: ['a'], within: 60_000 } }
-  const program = join(import.meta.dirname, '../fixtures/updates/newer-node.ts')
+  const program = join(import.meta.dirname, '../../packages/actors/test/fixtures/updates/newer-node.ts')
   await newer.set(name, new TestProcess(program, [options])).next()
 }
 beforeAll(async () => {
