@@ -151,12 +151,12 @@ test('ctx.shield logs an error that Promise.all would drop after a stop', () =>
     expect(reports).toEqual([expect.stringContaining('the database is down')])
   }))
 
-test('system.leave() of the last node finishes the running job, and warns of the queued ones', () =>
+test('system.leave() of the last node runs queued jobs until its deadline, and warns of the rest', () =>
   staged(async (sim, cluster) => {
     await cluster.leave('b')
     const [ref, code] = [await sim.spawn(owner), codeOf((ctx, n) => ctx.sleep(3_000).then(() => note(n)))]
-    for (const n of [1, 2, 3]) await ref.ask.start(code, { kind: 'job', queue: true }, n)
-    await sim.leave()
-    expect(notes).toEqual([1])
+    for (const n of [1, 2, 3, 4, 5]) await ref.ask.start(code, { kind: 'job', queue: true }, n)
+    await sim.leave({ deadline: 10_000 })
+    expect(notes).toEqual([1, 2, 3])
     expect(reports).toContainEqual(expect.stringContaining("queued or unfinished jobs 'scripted' end with a shutdown"))
   }))

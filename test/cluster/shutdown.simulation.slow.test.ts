@@ -173,7 +173,11 @@ test.each([
 test('a close that outlasts the deadline of a signal leaves time for `after`', () =>
   PLACES['outside a cluster']!('hook', async () => {
     sim.hangThread(1)
-    const lines = [expect.stringContaining('closing has failed: it took over'), 'after']
+    const lines = [
+      expect.stringContaining('thread 1 is blocked'),
+      expect.stringContaining('closing has failed: it took over'),
+      'after',
+    ]
     expect(await signal({ deadline: 4_000 })).toMatchObject({ code: 1, lines })
   }))
 

@@ -118,5 +118,5 @@ test('the comparison notices a silent difference, and a lost state', async () =>
   const verdictOf = async (act: NonNullable<Disturbance['act']>): Promise<string> =>
     judge(await playSimulated(['after'], 'plain', { act }), await undisturbed(['after'], 'plain'))
   expect(await verdictOf(({ subject }, props) => subject.ask.run('cancel', props))).toBe('silent')
-  expect(await verdictOf(({ subject }, props) => subject.tell.runAndFail('none', props))).toBe('state lost')
+  expect(await verdictOf(stage => stage.loseThread())).toBe('state lost')
 })
