@@ -52,7 +52,7 @@ test.each(HOSTS)('through a close and a restart: %s', async host => {
   await before.get('state')!.ask.finish()
   const begun = await Promise.all(PENDING.map(part => beginAndWait(first, before.get(part)!, part)))
   for (const [at, { error }] of begun.entries()) if (error) observed[PENDING[at]!] = describeError(PENDING[at]!, error)
-  await first.close()
+  await first.close({ drain: false })
   await Promise.all(begun.map(({ called }) => called))
   for (const [at, { error }] of begun.entries()) if (error) observed[PENDING[at]!] ??= 'the ask fails'
 

@@ -243,7 +243,7 @@ describe('the page says', () => {
 
   test('which thread did not answer', async () => {
     const system = await createSystem({ threads: 2 })
-    onTestFinished(() => system.close({ deadline: 100 }))
+    onTestFinished(() => system.close({ deadline: 100, drain: false }))
     for (const event of ['threadBlocked', 'deadLetter'] as const) system.on(event, () => {})
     const page = await open((await dashboard(system)).url)
     await show(page, '')
