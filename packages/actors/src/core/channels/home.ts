@@ -258,7 +258,7 @@ export class Home {
     const { noReceiver, senders, receivers, buffer } = this
     // A stream whose producer has died stays open, because other code may still send or close.
     const noSender = this.noSender ?? (this.state === 'open' ? this.chan.stream?.orphanError : undefined)
-    const awaitsReturns = this.pauses > 0 || (this.loans !== undefined && this.state !== 'open')
+    const awaitsReturns = this.pauses + this.#confirmations > 0 || (this.loans !== undefined && this.state !== 'open')
     if (noSender !== undefined && buffer.count === 0 && !awaitsReturns) this.#fail(receivers, senders, noSender)
     if (noReceiver !== undefined) this.#fail(senders, receivers, noReceiver)
   }
