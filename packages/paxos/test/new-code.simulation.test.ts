@@ -417,6 +417,32 @@ describe.each([1, 3])('a field that state() has gained, with %i replicas', repli
     }
     expect(group.ask('limits')).toEqual({ week: 7 })
   })
+  test.runIf(replicas > 1)('gets its default before a call that a lost leader has left undecided', () => {
+    const group = opened(replicas, BEFORE)
+    const [old, followers] = [group.leader!, group.followers]
+    for (const member of followers) {
+      group.close([member])
+      group.start(AFTER, [member])
+      group.wait(3_000)
+    }
+    expect(group.leader).toBe(old)
+    group.network = (from, _to, message) => {
+      if (from === old && message.kind === 'accept' && message.entries.length > 0) group.kill([old])
+      return [0.2]
+    }
+    expect([group.ask('charge'), group.ask('charge')]).toEqual([6, 7])
+    group.kill()
+    reopen(group, AFTER)
+    expect([group.ask('charge'), group.logged]).toEqual([8, []])
+  })
+  test('is in a snapshot by the time of the first reply', () => {
+    const group = opened(replicas, BEFORE)
+    group.close()
+    const slotOf = (member: string): number => group.disks.get(member)!.snapshot!.slot
+    const before = Math.max(...group.members.map(slotOf))
+    reopen(group, AFTER)
+    expect(slotOf(group.leader!)).toBeGreaterThan(before)
+  })
   test.runIf(replicas > 1)('gets its default in a rolling update', () => {
     const group = opened(replicas, BEFORE)
     for (const member of group.members) {

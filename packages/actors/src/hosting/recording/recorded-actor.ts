@@ -334,6 +334,10 @@ export class RecordedActor {
       this.#added.forget(defaults)
     }
   }
+  /** False after a restore from a snapshot that has no init, until `offerInit`. */
+  get hasInit(): boolean {
+    return this.#init !== 'unknown'
+  }
   /** Passes on the init of a later spawn. It counts only if the snapshot has none. */
   offerInit(init: unknown): void {
     if (this.#init !== 'unknown') return

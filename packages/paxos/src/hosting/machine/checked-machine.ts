@@ -7,12 +7,13 @@
 // Invariants:
 // - A checksum describes decided slots, so it is valid before its own entry is decided.
 // - A diverged machine gives no snapshot, so the stored state and log stay unchanged.
+// - A leader gives added fields their defaults before any entry whose result no checksum has fixed.
 // - Only `restore` and `acceptReplay` end a divergence.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Machine } from '../../log/state-machine.ts'
 import { Budget } from './budget.ts'
 import type { Checksum } from './command.ts'
-import type { GroupMachine } from './machine.ts'
+import { FILL_TURN, type GroupMachine } from './machine.ts'
 import { ReportQueue } from '../effects/reports.ts'
 
 /** Why a replica's state differs from the group's. A snapshot must cover `slot` to repair it. */
@@ -66,6 +67,12 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
    * against them.
    */
   isAuthor = false
+  /** Tells whether this replica leads, and is applying what earlier leaders have proposed. */
+  isTakingOver = (): boolean => false
+  /** True from a `fill` until the guard has taken a snapshot of it. */
+  hasFilled = false
+  /** The `fill` that precedes an entry, by this leader's choice or by a checksum. */
+  #earlyFill: Checksum['fill'] = undefined
   readonly reports = new ReportQueue(() => this.isAuthor)
   /**
    * Why the leader could not snapshot the state, as reported by a checksum after the last snapshot. Quoted when the
@@ -127,10 +134,17 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#slot = at.slot
     // this code could not load the state, so return the command as a placeholder reply, which never leaves the replica
     if (this.divergence?.kind === 'unreadable') return command
+    if (this.#mustFillEarly()) this.#earlyFill = [at.slot, this.#group.sealFill()]
+    if (this.#earlyFill?.[0] === at.slot) this.#group.apply(this.#earlyFill[1], at)
     const reply = this.#timed.apply(command, at)
     if (this.#group.logged.length > 0 && !this.isAuthor && this.reports.wasReported(at.slot)) this.#group.logged = []
     if (this.#expected.length > 0) this.#verify()
     return reply
+  }
+  /** A call that a lost leader has left in the log precedes the next leader's `fill`, and would compute with undefined. */
+  #mustFillEarly(): boolean {
+    if (this.#group.actor.missingDefaults.length === 0 || this.divergence !== undefined) return false
+    return this.#expected.length === 0 && this.#earlyFill?.[0] !== this.#slot && this.isTakingOver()
   }
   query(command: Sealed, time?: number): Sealed {
     return this.divergence === undefined ? this.#timed.query(command, time) : command
@@ -181,6 +195,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#turns = []
     this.#from = slot + 1
     this.#expected = this.#expected.filter(({ to }) => to > slot)
+    this.#earlyFill = this.#expected.find(({ fill }) => fill !== undefined)?.fill
     this.unstorable = this.#expected.findLast(({ unstorable }) => unstorable !== undefined)?.unstorable
     this.#stateHash = undefined
     this.#unhashed.clear()
@@ -189,6 +204,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #noteTurn(handler: string, hash: number): void {
     const slot = (this.lastTurn = this.#slot)
     this.#stateHash = undefined
+    if (handler === FILL_TURN) this.hasFilled = true
     if (this.divergence !== undefined) return
     if (this.isAuthor) this.#trusted = slot
     if (this.#turns.length >= MAX_UNCHECKED_TURNS && this.#turns.at(-1)!.slot < slot) this.#dropTurns(slot - 1)
@@ -241,6 +257,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
       handlers,
       version: this.#group.version,
       ...(unstorable !== undefined && { unstorable }),
+      ...(this.#earlyFill !== undefined && this.#earlyFill[0] >= from && { fill: this.#earlyFill }),
     }
     const since = this.#now()
     if (!(isFinal || this.#hasNewHandler || this.#hashing.allows(since))) return checksum
@@ -298,6 +315,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.reports.markReported(checksum.to)
     if (checksum.to <= this.#restored) return
     this.unstorable = checksum.unstorable ?? this.unstorable
+    this.#earlyFill = checksum.fill ?? this.#earlyFill
     const expected = this.#expected
     expected.splice(expected.findLastIndex(({ to }) => to <= checksum.to) + 1, 0, checksum)
     if (expected.length > MAX_EXPECTED_CHECKSUMS && this.divergence !== undefined) expected.shift()

@@ -4,7 +4,7 @@
 // Invariant: a decided command may stay on disk forever, so no tag or field here changes its name or meaning. A new
 // kind of command gets a new tag.
 import type { AnyRef } from '@troupe/actors'
-import type { Answered, RecordedActor } from '@troupe/actors/hosting'
+import type { Answered, RecordedActor, Sealed } from '@troupe/actors/hosting'
 
 export type Command =
   /** Creates the behavior's state. Does nothing if the state exists. */
@@ -32,7 +32,7 @@ export type Command =
     ]
   /**
    * Gives the fields that `state()` has gained their defaults. A replica of 0.8.0 skips it, fails the next checksum, and
-   * fetches the leader's state.
+   * takes the leader's snapshot. Replicas write a snapshot at once, so that 0.8.0 need not replay it after a rollback.
    */
   | readonly ['fill', defaults: RecordedActor['missingDefaults']]
   /** A tell that may be resent. Numbers grow for each sender `from`, so the group can drop duplicates. */
@@ -75,6 +75,8 @@ export interface Checksum {
    * Why the leader cannot snapshot its state. If newer code later cannot replay the log, its error message quotes this.
    */
   readonly unstorable?: string
+  /** A `fill` that the leader has applied just before the entry of this slot, which an earlier leader had proposed. */
+  readonly fill?: readonly [slot: number, command: Sealed]
 }
 
 /** The result of a call. The session table keeps it in serialized form. */

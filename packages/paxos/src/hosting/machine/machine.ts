@@ -65,7 +65,7 @@ const DEFERRED_REPLY_RETENTION_MS = 3_600_000
  */
 const TELLS_SKIPPED = 2 ** 32
 /** The name under which checksums list an entry that fills in defaults. */
-const FILL_TURN = '~fill'
+export const FILL_TURN = '~fill'
 
 export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly #make: () => RecordedActor
@@ -73,6 +73,8 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   #actor: RecordedActor
   #hasBegun = false
   #key = ''
+  /** The init of the latest spawn. It outlasts a snapshot without one, as replicas of 0.8.0 send. */
+  #offered: { readonly init: unknown } | undefined = undefined
   outgoing: Outgoing[] = []
   #lastOutgoingNumber = 0
   /** A counter that grows with each change to the set of watched actors. */
@@ -143,6 +145,10 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   seal(value: Command | CallResult): Sealed {
     return this.#actor.seal(value)
   }
+  /** Returns the command that gives the fields which the state lacks their defaults. */
+  sealFill(): Sealed {
+    return this.seal(['fill', this.#actor.missingDefaults])
+  }
   /** Returns the command that puts a checksum into the log. */
   sealChecksum(checksum: Checksum): Sealed {
     const sealed = this.seal(['heard', [], checksum])
@@ -210,7 +216,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     switch (command[0]) {
       case 'begin': {
         if (this.#hasBegun) {
-          this.#actor.offerInit(command[1])
+          this.#offerInit(command[1])
           return { value: false }
         }
         const { answer } = this.#recordOutcome(this.#actor.begin(command[1], at))
@@ -262,6 +268,18 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       default:
         throw new TypeError(`a command '${(command as string[])[0]}' is not known here: update this node`)
     }
+  }
+  /** If the snapshot had no init, takes it from a spawn among these commands. A rolling restart may bring no new one. */
+  findInit(commands: readonly Sealed[]): void {
+    for (const sealed of commands) {
+      if (!this.#hasBegun || this.#actor.hasInit) return
+      const command = this.read(sealed)
+      if (command?.[0] === 'begin') this.#offerInit(command[1])
+    }
+  }
+  #offerInit(init: unknown): void {
+    this.#offered = { init }
+    this.#actor.offerInit(init)
   }
   #resetActor(key: string): void {
     this.#actor = this.#make()
@@ -360,6 +378,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     this.#setKey(snapshot.key ?? '')
     this.#hasBegun = snapshot.hasBegun
     if (snapshot.hasBegun) this.#actor.restore(snapshot.actor, snapshot.version)
+    if (snapshot.hasBegun && this.#offered !== undefined) this.#actor.offerInit(this.#offered.init)
     this.#at = snapshot.at ?? this.#at
     this.logged = []
     this.outgoing = this.#open(snapshot.outgoing) as Outgoing[]

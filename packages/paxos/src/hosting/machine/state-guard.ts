@@ -85,6 +85,7 @@ export class StateGuard {
     const { spec, replica, machine, checked, log } = deps
     this.#deps = deps
     this.#snapshots = new Snapshots(replica, deps.now)
+    checked.isTakingOver = () => replica.isLeading && !checked.isAuthor
     checked.onUnstorable = reason => log('warn', unstorableText(spec.group, reason))
     this.repair = new StateRepair({ spec, replica, checked, snapshots: this.#snapshots, version: machine.version, log })
   }
@@ -139,6 +140,17 @@ export class StateGuard {
     else if (isAlone) this.#deps.propose(this.#record())
     else if (this.#awaited > 0 || checked.hasNewHandler || this.#waiting.allows(now)) this.#hold(now)
     else this.#recordAt = Math.min(this.#recordAt, now + CHECKSUM_DELAY_MS)
+  }
+  /**
+   * Takes a snapshot after a `fill`, which 0.8.0 cannot apply. A leader also sends it to the others, so that replicas of
+   * 0.8.0 have the state even if it is lost next.
+   */
+  snapshotFill(): Effects {
+    const { checked } = this.#deps
+    if (!checked.hasFilled || !checked.isVerified) return []
+    checked.hasFilled = false
+    const effects = this.#snapshots.take()
+    return checked.isAuthor ? [...effects, ...this.repair.handOver(true)] : effects
   }
   /** Returns the checksum to propose in front of the next calls, if one is pending. */
   takeChecksum(): Sealed | undefined {
