@@ -19,11 +19,11 @@ import {
   type Timer,
   TroupeError,
 } from '@troupe/actors'
-import { composed, declareTraits, findOrSpawn, remainingTime, sites } from '@troupe/actors/hosting'
+import { composed, declareTraits, environmentOf, findOrSpawn, remainingTime, sites } from '@troupe/actors/hosting'
 import { backoffMs, clock, registeredName, retry, spawnOnWorker, unowned } from '@troupe/actors/internal'
 import { inBackground } from './admission.ts'
 import { sleepingKeysOf } from './sleeping-keys.ts'
-import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.ts'
+import { foundGroup, noteDataNode, planFounding, resumeFounding } from './placement/founding.ts'
 import { GroupRefused, isTransient } from './group-errors.ts'
 import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
 import { type ChangeRequestWire, nextChange } from './placement/change-requests.ts'
@@ -218,9 +218,7 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupS
   }
   // skip the health check if all replicas are known to run, as most callers only want to find the group
   if (ctx.state.isCalm === true) return
-  let status = await groupStatus(ctx, kind, group, true)
-  if (status.members.length === 0 && status.silent.length > 0)
-    status = await groupStatus(ctx, kind, group, true, FOUNDING_DEADLINE_MS)
+  let status = await searchGroup(ctx, kind, group)
   if (status.members.length > 0) {
     const current = isKeyed && { isKeyed, idle: requested.options.idle } // specs of older releases lack these options
     const members = status.members.map(spec => ({ ...spec, options: { ...spec.options, ...current } }))
@@ -229,13 +227,38 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupS
     ctx.state.lacksMajority = lacksMajority(status)
     return await resumeFounding(ctx, kind, status)
   }
-  const unreachable = [...status.silent, ...nodesOf(ctx).filter(name => !status.asked.includes(name))]
-  if (unreachable.length > 0)
+  await foundGroup(ctx, kind, requested, status.asked)
+}
+/** Returns the group's status. It has no members only if every node that is up has said so. */
+async function searchGroup(by: Pick<Context, 'lookup'>, kind: ReplicaKind, group: string): Promise<GroupStatus> {
+  let status = await groupStatus(by, kind, group, true)
+  if (status.members.length === 0 && status.silent.length > 0)
+    status = await groupStatus(by, kind, group, true, FOUNDING_DEADLINE_MS)
+  const unreachable = [...status.silent, ...nodesOf(by).filter(name => !status.asked.includes(name))]
+  if (status.members.length === 0 && unreachable.length > 0)
     throw new GroupRefused(
       `${group}: ${unreachable.join(', ')} may have this group, and cannot be reached now: try again`,
       true,
     )
-  await foundGroup(ctx, kind, requested, status.asked)
+  return status
+}
+/** True if `open` would found the group. Throws what `open` would throw if the group may be on nodes out of reach. */
+export async function isUnknownGroup(
+  by: Pick<Context, 'lookup'>,
+  kind: ReplicaKind,
+  spec: GroupSpec,
+): Promise<boolean> {
+  // a search can miss a replica that is being moved, and a group that moves one has a supervisor
+  const isSupervised = async (): Promise<boolean> =>
+    (await by.lookup(groupSupervisor(kind, spec), spec.group)) !== undefined
+  if (await isSupervised()) return false
+  const { members, asked } = await searchGroup(by, kind, spec.group)
+  if (members.length > 0) return false
+  const { node, dataDir } = environmentOf(by)
+  // without its data folder a node has no data of any group, and `open` reports that
+  if (node === undefined) return (!spec.isDurable || dataDir !== undefined) && !(await isSupervised())
+  const { present, disks } = await planFounding(by, spec, asked)
+  return (!spec.isDurable || present.every(name => disks.answers.has(name))) && !(await isSupervised())
 }
 async function inspect(ctx: SupervisorContext, kind: ReplicaKind, isKey: boolean): Promise<GroupReport> {
   const until = clock(ctx) + ELECTION_WAIT_MS

@@ -17,10 +17,11 @@ import { clock, copyValue, isStoppingAll, type KeyHostOptions, plannedNodes, ret
 import { OVERLOAD } from './client/overload.ts'
 import { hasExpired, isRefusedForNodes, isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
-import { supervisorOf } from './group-supervisor.ts'
+import { isUnknownGroup, supervisorOf } from './group-supervisor.ts'
 import { nodesOf } from './node-replicas.ts'
 import { BEGIN, CALL, groupProxy } from './replica-client.ts'
 import type { GroupSpec } from './replica-spec.ts'
+import { answerFromNewState, isRead } from './unknown-keys.ts'
 import { ACCEPT_REPLAY } from './machine/state-repair.ts'
 
 /** The parameters of one spawn of a replicated actor. `acceptReplay` applies to this spawn only, and is not stored. */
@@ -40,7 +41,7 @@ export async function openGroup(
   b: AnyBehavior,
   spec: Opening,
   init: unknown,
-  { name: group = spec.group, on, pinned, key, idle = Infinity, onStalled }: HostOptions & KeyHostOptions,
+  { name: group = spec.group, on, pinned, key, idle = Infinity, onStalled, read }: HostOptions & KeyHostOptions,
 ): Promise<AnyRef> {
   if (on !== undefined || pinned)
     throw new InvalidCall(
@@ -62,7 +63,10 @@ export async function openGroup(
     if (nodes.length < planned) lackedNodesAt = clock(system)
     const awaitsNodes = planned > 1 && clock(system) < lackedNodesAt + MEMBERSHIP_LAG_MS
     try {
-      return await attempt(system, kind, b, { ...spec, group, options }, ownInit, key, onStalled)
+      const opening = { ...spec, group, options }
+      if (read === undefined) return await attempt(system, kind, b, opening, ownInit, key, onStalled)
+      const isUnknown = isRead(read) && (await isUnknownGroup(system, kind, opening))
+      return { answer: isUnknown ? answerFromNewState(system, b, ownInit, key!, read) : undefined } as never
     } catch (error) {
       // a close interrupts the attempt at any of its steps, each of which has an error of its own
       if (key === undefined && isStoppingAll(system) && !(error instanceof SystemClosed))

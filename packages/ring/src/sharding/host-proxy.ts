@@ -6,8 +6,10 @@
 // Invariants:
 // - Messages bypass the shard, which could be lost with them. The host's delivery guarantees apply.
 // - Messages keep their order. Until the host is known they wait in this actor's mailbox, which bounds them.
+// - A `readonly` call creates no key. The shard answers it for a key that does not exist, and that is never cached.
 import {
   ActorStopped,
+  type AnyRef,
   behavior,
   type Context,
   Expired,
@@ -30,18 +32,27 @@ import {
   keyed,
   readCall,
   remainingTime,
+  type RoutedCall,
   tellOnce,
   withKey,
   writeCall,
 } from '@troupe/actors/hosting'
-import { closing, forwardsToKey, retry, retryLog } from '@troupe/actors/internal'
+import { closing, forwardsToKey, retry, retryLog, stopIfIdle } from '@troupe/actors/internal'
 import { closingError } from './closed.ts'
 import { deferReply } from './deferred-reply.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'
+import type { UnknownKeyRead } from './keys/open-host.ts'
 import { reopeningsOf } from './keys/reopen-keys.ts'
 
 /** A reserved method name that asks the shard proxy for the ref of a key's replicated actor. */
 export const FIND_HOST = '~host'
+/** The call for which a proxy looks for a key's actor. It has only `handler` until the shard has replied IS_READ. */
+export interface FirstCall {
+  readonly handler: string
+  readonly call?: RoutedCall
+  readonly sender?: AnyRef | undefined
+}
+export const IS_READ = 'is read'
 /**
  * Marks an ordinary message, as opposed to a deduplicated tell (ONCE). The proxy for a replicated actor serves only one
  * key, so it takes this marker as its key argument.
@@ -64,6 +75,8 @@ export const NoShard = refusal('no-shard')
 const SHARD_OUTAGES = [NodeLost, ThreadLost, ActorStopped, SystemClosed, MoveInDoubt, Expired]
 /** The delay between two attempts to get the ref of a key's replicated actor from its shard. */
 const RETRY_DELAY_MS = 20
+/** A read is repeated after this time, as its shard may have moved and left the work on a node that is now lost. */
+const READ_DEADLINE_MS = 45_000
 /** A deadline that is further away than this counts as none. */
 const MAX_DEADLINE_MS = 86_400_000
 
@@ -76,6 +89,7 @@ interface State {
   foundAt: number
 }
 type Ctx = Context<State>
+type Answer = NonNullable<UnknownKeyRead['answer']>
 
 export const hostProxy = behavior(import.meta, {
   name: 'way to the host of a key',
@@ -84,7 +98,7 @@ export const hostProxy = behavior(import.meta, {
     return { group, key, to: undefined, reopenings: { count: 0 }, foundAt: 0 }
   },
   handlers: {
-    route(ctx, how: string, method: string, ...args: unknown[]): Later<void> | void | Promise<Later<void> | void> {
+    route(ctx, how: string, method: string, ...args: unknown[]): unknown {
       const { to, reopenings, foundAt } = ctx.state
       return to === undefined || foundAt !== reopenings.count
         ? findHostAndForward(ctx, how, method, args)
@@ -109,12 +123,14 @@ declareTraits(hostProxy, {
 /** Returns the name under which each thread spawns its proxy for one key's replicated actor. */
 export const hostProxyName = (group: string, key: string): string => JSON.stringify([group, key])
 
-async function findHostAndForward(ctx: Ctx, how: string, method: string, args: unknown[]): Promise<Later<void> | void> {
+async function findHostAndForward(ctx: Ctx, how: string, method: string, args: unknown[]): Promise<unknown> {
   const { state } = ctx
   const isClosing = closing(ctx)
   try {
     const { count } = (state.reopenings = reopeningsOf(ctx))
-    state.to = await findHost(ctx)
+    const found = await findHostOrAnswer(ctx, how === ANY ? readCall(method, args) : undefined)
+    if ('answer' in found) return reply(ctx, found.answer)
+    state.to = found.host
     state.foundAt = count
     forwardsToKey(ctx, state.to)
   } catch (error) {
@@ -142,7 +158,30 @@ function forwardToHost(ctx: Ctx, ref: UntypedRef, how: string, method: string, a
   return deferReply(ctx, Promise.resolve(delivery))
 }
 
-async function findHost(ctx: Ctx): Promise<UntypedRef> {
+/** Replies for a key that does not exist, and stops the proxy, of which callers could otherwise create any number. */
+function reply(ctx: Ctx, answer: Answer): Later<unknown> {
+  stopIfIdle(ctx, ctx.self as AnyRef).catch(() => {}) // the system is closing
+  const later = ctx.later<unknown>()
+  if ('error' in answer) later.reject(answer.error)
+  else later.resolve(answer.value)
+  return later
+}
+
+async function findHostOrAnswer(
+  ctx: Ctx,
+  call: RoutedCall | undefined,
+): Promise<{ host: UntypedRef } | { answer: Answer }> {
+  let found = await askShard(ctx, call && { handler: call.handler })
+  if (found === IS_READ) {
+    const read = await askShard(ctx, { handler: call!.handler, call: call!, sender: ctx.sender })
+    const { answer } = read as Partial<UnknownKeyRead>
+    if (answer !== undefined) return { answer }
+    found = await askShard(ctx)
+  }
+  return { host: found as UntypedRef }
+}
+
+async function askShard(ctx: Ctx, first?: FirstCall): Promise<unknown> {
   const { group, key } = ctx.state
   const isClosing = closing(ctx)
   const proxy = await behaviorNamed(ctx, 'shard gateway')
@@ -152,7 +191,8 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
     try {
       // No deadline: later messages wait for this lookup too, so it must outlive the first ask. Starting the key's
       // actor, which may wait in a queue, would also inherit a deadline.
-      return (await detached(shard).with({ deadline: Infinity }).ask[FIND_HOST]!()) as UntypedRef
+      const deadline = first?.call === undefined ? Infinity : READ_DEADLINE_MS
+      return await detached(shard).with({ deadline }).ask[FIND_HOST]!(first)
     } catch (error) {
       if (isClosing()) throw closingError(group)
       const ms = remainingTime(ctx)
@@ -164,5 +204,5 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
     }
   })
   retries.succeeded(task, key)
-  return host!
+  return host
 }

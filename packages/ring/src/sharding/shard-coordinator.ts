@@ -24,7 +24,7 @@ export interface Shard extends Router {
    * Given `key`, a shard replies with the ref of that key's replicated actor. Given a key as `has`, it replies whether
    * that key has an actor.
    */
-  report(key?: string, has?: string): ShardReport
+  report(key?: string, has?: string, firstCall?: unknown): ShardReport
   gathered(): void
   sweep(request: 'idle'): void
 }

@@ -96,7 +96,7 @@ export const shardProxy = behavior(import.meta, {
   },
   handlers: {
     route(ctx, key: string, method: string, ...args: unknown[]): void | Promise<void> | Later<number> {
-      if (method === FIND_HOST) return askForHost(ctx, key)
+      if (method === FIND_HOST) return askForHost(ctx, key, args[0])
       if (method === CENSUS) return census(ctx, key, args[0] as CensusQuestion)
       const toHost = (proxy: HostProxy): void => ctx.forward(proxy.at(ANY), method, ...args)
       return forward(ctx, key, router => ctx.forward(router, 'route', key, method, ...args), toHost)
@@ -205,10 +205,10 @@ function hostProxyOf(ctx: Ctx, key: string): HostProxy {
  * Asks a key's shard for the ref of the key's replicated actor, on behalf of that key's proxy. Throws NoShard instead
  * of waiting for a lost shard, which would block other keys. The key's proxy retries.
  */
-function askForHost(ctx: Ctx, key: string): void {
+function askForHost(ctx: Ctx, key: string, firstCall: unknown): void {
   const router = routerOf(ctx, key)
   if (router === undefined) throw NoShard()
-  ctx.forward(router, 'report', key)
+  ctx.forward(router, 'report', key, undefined, firstCall)
 }
 function census(ctx: Ctx, key: string, question: CensusQuestion): void | Promise<void> | Later<number> {
   if (question === 'count') return countActors(ctx, ctx.state.table)

@@ -10,6 +10,7 @@ import {
   ActorFault,
   ActorStopped,
   type AnyBehavior,
+  type AnyRef,
   type Behavior,
   type Context,
   InvalidCall,
@@ -44,7 +45,9 @@ import type { KeyedActor, UntypedRef } from './keys/keyed-actor.ts'
 import { deferReply } from './deferred-reply.ts'
 import { shardProxy } from './shard-proxy.ts'
 import { initialColocation, type Colocation, colocationHandlers } from './colocation.ts'
-import { failureLogger, openHost } from './keys/open-host.ts'
+import { definitionOf } from './definition.ts'
+import { type FirstCall, IS_READ } from './host-proxy.ts'
+import { failureLogger, openHost, readUnknownKey } from './keys/open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
@@ -80,6 +83,8 @@ interface State extends ShardKeys, Colocation, SingletonStart {
   /** The `idle` of this node, once it has differed from the shard's own; and its timer, unless `sweepTimer` serves. */
   idle?: number
   idleTimer?: Timer | undefined
+  /** Absent in a shard that 0.8.0 has started, whose replicated keys may not know their init. */
+  hasSentInits?: true
 }
 type ShardStateWire = Omit<State, 'live' | 'save' | 'savesKeys'> & { live: LiveKeysWire }
 type Ctx = Context<State, keyof Handlers>
@@ -91,7 +96,7 @@ type Handlers = {
   ended(ctx: Ctx, key: string): void
   rest(ctx: Ctx, key: string, lastTurn?: number): Promise<void>
   sweep(ctx: Ctx, request?: typeof ASK_FOR_IDLE): void | Promise<void>
-  report(ctx: Ctx, key?: string, has?: string): ShardReport
+  report(ctx: Ctx, key?: string, has?: string, first?: FirstCall): ShardReport
   abandoned(ctx: Ctx): void
   gather(ctx: Ctx): void
   gathered(ctx: Ctx): void | Later<void>
@@ -110,6 +115,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     kept: new Map(),
     savesKeys: savesKeysOf(inner),
     passed: 0,
+    hasSentInits: true,
     maker,
     ...initialColocation(),
   }),
@@ -138,7 +144,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     rest: (ctx, key, lastTurn) => keepState(ctx, inner, settings, key, lastTurn),
     sweep: (ctx, request) =>
       request === ASK_FOR_IDLE ? followLocalIdle(ctx, inner, settings) : sweep(ctx, inner, settings),
-    report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
+    report: (ctx, key, has, first) => report(ctx, inner, settings, key, has, first) as never,
     /** Stops a shard whose coordinator stopped before it had published the shard, so nothing can refer to it. */
     abandoned: ctx => ctx.stop(),
     ...colocationHandlers,
@@ -193,6 +199,8 @@ async function start(
   const { savesKeys } = ctx.state
   if (savesKeys) startSaving(ctx)
   if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
+  if (ctx.state.hasSentInits !== true) forgetHostedKeys(ctx.state.live) // their next opening sends the init
+  ctx.state.hasSentInits = true
   if (isHosted(inner)) registerHostedKeys(ctx, settings.group)
   offerForEviction(ctx, inner, settings)
   if (why !== 'spawned') keyGate(ctx, settings.group).putBackAll() // the records that held them may be gone
@@ -228,12 +236,24 @@ function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['ro
 /**
  * Answers three queries: with `has`, whether that key has an actor; with `key`, the ref of its replicated actor;
  * otherwise the shard's location and load. They share one handler because a shard with an additional handler could not
- * move to a node of another release.
+ * move to a node of another release. `first` is the call that needs the ref, and 0.8.0 ignores it.
  */
-function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
+function report(
+  ctx: Ctx,
+  inner: AnyBehavior,
+  settings: GroupSettings,
+  key?: string,
+  has?: string,
+  first?: FirstCall,
+): unknown {
   if (has !== undefined)
     return ctx.state.live.has(has) || ctx.state.kept.has(has) || keyGate(ctx, settings.group).has(has)
-  return key === undefined ? buildReport(ctx) : receiverFor(ctx, inner, settings, key)
+  if (key === undefined) return buildReport(ctx)
+  const isRead = first !== undefined && definitionOf(inner).options?.[first.handler]?.readonly === true
+  if (!isRead || ctx.state.live.has(key)) return receiverFor(ctx, inner, settings, key)
+  if (first.call === undefined) return IS_READ
+  const self = keyed(ctx, inner, shardProxy, settings.group).at(key) as AnyRef
+  return deferReply(ctx, readUnknownKey(ctx, inner, settings, key, { call: first.call, sender: first.sender, self }))
 }
 /**
  * Returns the shard's location and load. A request for them proves that the shard is in the table, so the shard no

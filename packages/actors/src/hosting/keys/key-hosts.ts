@@ -4,6 +4,7 @@
 import type { AnyBehavior } from '../../api/behavior.ts'
 import type { AnyRef, Ref } from '../../api/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
+import type { RoutedCall } from '../../core/actors/call.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
 import { type BehaviorValue, source } from '../../core/behaviors/definition.ts'
@@ -18,6 +19,11 @@ export interface KeyHostOptions {
   readonly idle?: number
   /** The host calls this if the spawn has to wait for nodes that are down, so that other keys are opened meanwhile. */
   readonly onStalled?: () => void
+  /**
+   * A `readonly` call to the key `self`. A host that knows this option starts nothing, and resolves with
+   * `{ answer }` instead of a ref. The answer comes from a new state, and is undefined if the key may exist.
+   */
+  readonly read?: { readonly call: RoutedCall; readonly sender: AnyRef | undefined; readonly self: AnyRef } | undefined
 }
 
 /** The options of the hosts that this thread has spawned, by name. `GROUP/` stands for all keys of a sharded group. */

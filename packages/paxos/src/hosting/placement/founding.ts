@@ -75,7 +75,7 @@ function checkStarted(results: readonly PromiseSettledResult<void>[], vacancies:
   if (failed.length > 0 && (failed.length + vacancies) * 2 >= of) throw failed[0]!
 }
 
-const syncLists = (ctx: Founder, nodes: readonly string[]): Promise<DataNodeSync> =>
+const syncLists = (ctx: Pick<Context, 'lookup'>, nodes: readonly string[]): Promise<DataNodeSync> =>
   DataNodeSync.of(nodes, (node, update) => updateNode(ctx, node, update))
 /** Like `syncLists` on all nodes, but skips those that fail. Their monitors bring them up to date later. */
 const syncReachable = (ctx: Founder): Promise<DataNodeSync> =>
@@ -84,11 +84,16 @@ const syncReachable = (ctx: Founder): Promise<DataNodeSync> =>
 const noteMajority = (disks: DataNodeSync, nodes: readonly string[]): Promise<void> =>
   disks.publish({ ...NO_DATA_NODES, majorities: [nodes] })
 
-async function chooseNodes(
-  ctx: Founder,
+interface FoundingNodes {
+  readonly present: readonly string[]
+  readonly absent: readonly string[]
+}
+/** Returns the nodes of a new group. Throws if too few are `up`, or the group may exist on others. */
+export async function planFounding(
+  ctx: Pick<Context, 'lookup'>,
   spec: GroupSpec,
   up: readonly string[],
-): Promise<{ readonly present: readonly string[]; readonly absent: readonly string[]; readonly generation: number }> {
+): Promise<FoundingNodes & { readonly disks: DataNodeSync }> {
   const disks = await syncLists(ctx, spec.isDurable ? up : [])
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
   const roles = new Set([...disks.answers.values()].map(({ recovery }) => recovery))
@@ -101,7 +106,14 @@ async function chooseNodes(
     zoneOf: name => zones.get(name) ?? '',
   })
   if ('refusal' in chosen) throw refusedForNodes(`${spec.group}: ${chosen.refusal}`)
-  const { present, absent } = chosen
+  return { ...chosen, disks }
+}
+async function chooseNodes(
+  ctx: Founder,
+  spec: GroupSpec,
+  up: readonly string[],
+): Promise<FoundingNodes & { readonly generation: number }> {
+  const { present, absent, disks } = await planFounding(ctx, spec, up)
   await disks.enlist([...present.filter(node => disks.answers.has(node)), ...absent], spec.replicas)
   if (absent.length > 0) await noteMajority(disks, present)
   return { present, absent, generation: latestGeneration(disks.deletions) }
@@ -110,7 +122,7 @@ async function chooseNodes(
  * Returns the nodes that the cluster has dropped under a release before 0.7, which could not forget them: they have not
  * been seen since, and no group misses a voter.
  */
-async function droppedNodes(ctx: Founder, { list, answers }: DataNodeSync): Promise<readonly string[]> {
+async function droppedNodes(ctx: Pick<Context, 'lookup'>, { list, answers }: DataNodeSync): Promise<readonly string[]> {
   const unseen = unseenNodes(list).filter(node => !answers.has(node))
   if (unseen.length === 0) return []
   const groups = (await Census.take(ctx)).all.filter(({ latest }) => latest.isDurable)

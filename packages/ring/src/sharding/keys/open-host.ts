@@ -1,7 +1,7 @@
 // Opens the host of a key's actor for a shard, as in `sharded(replicated(counter))`, and passes the key to it. Handlers
 // see the key as `ctx.key`.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { type HostOptions, openHosted } from '@troupe/actors/hosting'
+import { type Answered, type HostOptions, openHosted } from '@troupe/actors/hosting'
 import { closing, keyGate, type KeyHostOptions, lastingScope, perThread, Semaphore } from '@troupe/actors/internal'
 import type { GroupSettings } from '../group.ts'
 
@@ -20,14 +20,25 @@ export function openHost(
   inner: AnyBehavior,
   { group, init, idle }: GroupSettings,
   key: string,
+  read?: KeyHostOptions['read'],
 ): Promise<AnyRef> {
   const endReservation = keyGate(ctx, group).reserve()
   const scope = lastingScope(ctx) // the opening outlasts the turn
   return openingQueueOf(ctx).run(onStalled => {
-    const options: HostOptions & KeyHostOptions = { name: `${group}/${key}`, key, idle, onStalled }
+    const options: HostOptions & KeyHostOptions = { name: `${group}/${key}`, key, idle, onStalled, read }
     endReservation()
     return openHosted(scope, inner, init, options)!
   })
+}
+
+/** The outcome of a `readonly` call to a key that does not exist. Without `answer`, the key must be opened. */
+export interface UnknownKeyRead {
+  readonly answer: Exclude<Answered, { late: number }> | undefined
+}
+/** Lets a key's host answer a `readonly` call without creating the key. */
+export async function readUnknownKey(...args: Required<Parameters<typeof openHost>>): Promise<UnknownKeyRead> {
+  const { answer } = (await openHost(...args)) as unknown as UnknownKeyRead
+  return { answer }
 }
 
 /**
