@@ -146,7 +146,6 @@ class Generator {
   }
 
   #hang(actor: Actor): void {
-    if (actor.host === 'persistent') return
     this.#settle(6_000)
     this.#steps.push({ do: 'tell', actor: actor.name, work: { do: 'hang' }, times: 1 })
     this.#tell(actor, { do: 'count' })
@@ -154,7 +153,7 @@ class Generator {
   }
 
   #askEachOther(actor: Actor, other: Actor): void {
-    if (actor === other || actor.host === 'persistent' || other.host === 'persistent') return
+    if (actor === other) return
     this.#settle(6_000)
     this.#steps.push({ do: 'askEachOther', actor: actor.name, other: other.name })
     this.#settle(6_000)

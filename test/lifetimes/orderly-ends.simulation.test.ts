@@ -14,7 +14,8 @@ import {
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
-import { sharded } from '@troupe/ring'
+import { available, sharded } from '@troupe/ring'
+import { counter, mergeable } from '@troupe/ring/mergeable'
 import { beforeEach, describe, expect, test } from 'vitest'
 
 /** What the actors have handled, in order. */
@@ -64,6 +65,24 @@ export const worker = behavior(import.meta, {
   },
 })
 type Worker = Ref<typeof worker>
+export const copied = behavior(import.meta, {
+  name: 'copied',
+  state: () => mergeable({ unused: counter() }),
+  stopping: () => pause(100),
+  handlers: {
+    work: (_ctx, n: number, ms = 100): Promise<void> => pause(ms).then(() => void done.push(n)),
+    quit: (ctx, n: number): Promise<void> => pause(5).then(() => (done.push(n), ctx.stop())),
+  },
+})
+
+export const hesitant = behavior(import.meta, {
+  name: 'hesitant',
+  state: () => ({}),
+  handlers: {
+    work: (_ctx, n: number): void => void done.push(n),
+    quit: ctx => (ctx.stop(), pause(1_000)),
+  },
+})
 
 export const lingering = behavior(import.meta, {
   name: 'lingering',
@@ -377,8 +396,50 @@ describe('ctx.stop()', () => {
   const HOSTS: Record<string, (sim: Simulation) => Promise<Worker>> = {
     'a key': async sim => (await sim.spawn(sharded(worker))).at('a'),
     'a persistent key': async sim => (await sim.spawn(sharded(persistent(worker)))).at('a'),
+    'an available key': async sim =>
+      (await sim.spawn(sharded(available(copied, { durable: false })))).at('a') as unknown as Worker,
     "a pool's member": sim => sim.spawn(pool(worker, { size: 1 })),
   }
+  const KEYS = Object.keys(HOSTS).filter(host => host.endsWith('key'))
+  function tellBacklog(ref: Worker, numbers: number[]): void {
+    for (const n of numbers) {
+      if (n % 7 === 0) ref.tell.quit(n)
+      else ref.tell.work(n, 5)
+    }
+  }
+  test.each(KEYS)('of %s during its stop() loses no message, and that stop waits for the earlier ones', host =>
+    simulate(22, async sim => {
+      const ref = await HOSTS[host]!(sim)
+      tellBacklog(ref, upTo(40))
+      await sim.sleep(50) // the stop of an available key overtakes the tells that its host has not passed on
+      const stopped = ref.stop()
+      tellBacklog(ref, upTo(59).slice(40))
+      await stopped
+      expect(done.slice(0, 40)).toEqual(upTo(40))
+      await ref.ask.work(59)
+      expect(done).toEqual(upTo(60))
+    }),
+  )
+  test('before a stop() that comes in the same turn loses no message', () =>
+    simulate(24, async sim => {
+      const key = (await sim.spawn(sharded(hesitant))).at('a')
+      key.tell.quit()
+      for (const n of upTo(5)) key.tell.work(n)
+      await sim.sleep(500)
+      await key.stop()
+      expect(done).toEqual(upTo(5))
+    }))
+  test.each(KEYS)('of %s during a close loses no message', host =>
+    simulate(23, async sim => {
+      const ref = await HOSTS[host]!(sim)
+      for (const n of upTo(40)) {
+        if (n % 7 === 0) ref.tell.quit(n)
+        else ref.tell.work(n, 300)
+      }
+      await sim.close()
+      expect(done).toEqual(upTo(40))
+    }),
+  )
   test.each(Object.keys(HOSTS))('of %s leaves the waiting and later messages to its successor, in order', host =>
     simulate(16, async sim => {
       const ref = await HOSTS[host]!(sim)

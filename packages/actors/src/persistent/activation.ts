@@ -22,6 +22,7 @@ import { checkEarlyReply } from './early-reply.ts'
 import { Inbox } from './messages/inbox.ts'
 import { TellOrder } from './messages/tell-order.ts'
 import { indexerOf } from './indexes/indexer.ts'
+import { InheritedWork } from './inherited-work.ts'
 import { type Origin, runningOrigin } from './origin.ts'
 import { bodyOf, type EventBody } from './messages/message-body.ts'
 import type { Probation } from './probation.ts'
@@ -78,6 +79,10 @@ export class Activation implements ActorTransactions, CommitOwner {
   hasRunawayTurn = false
   /** Set if another process keeps the key, so that this activation has not claimed it. */
   visit: Visit | undefined = undefined
+  /** The work that the activation before this one has left after a timeout, until `started` has run. */
+  inherited: InheritedWork | undefined
+  /** Set after a timeout: the work for the next activation. */
+  #leftWork: InheritedWork | undefined = undefined
 
   /** Starts to claim the key of the cell. */
   constructor(cell: Cell, behavior: BehaviorValue, hooks: PersistenceHooks, why: Started) {
@@ -110,6 +115,8 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.thread.register(extra.as!, false)
     this.lifecycle = new KeyLifecycle(this, previous?.isForgotten === true ? 'spawned' : why)
     this.thread.memory.awake.add(this)
+    this.inherited = previous === undefined ? InheritedWork.takeFor(cell) : previous.#leftWork
+    this.inherited?.resumeIn(cell)
   }
 
   get id(): ActorId {
@@ -197,6 +204,13 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (transactions.open?.turn?.ended !== true) return
     this.hasRunawayTurn = true
     transactions.abort(transactions.open, new Error('its turn was cut off'))
+  }
+  keepWork(): void {
+    this.takeBackEndedTurn()
+    this.#leftWork = new InheritedWork(this)
+  }
+  passWorkOn(router: Cell): boolean {
+    return this.#leftWork?.leaveAt(router, this.key) === true
   }
   proceed(): void {
     turns.proceed(this.cell)

@@ -2,13 +2,14 @@
 // performs the action that comes back.
 //
 // Invariants:
-// - No data passes from one activation to the next, except the mailbox. The next one reads the store.
+// - No data passes from one activation to the next, except the mailbox and inherited-work.ts. The next one reads the store.
 // - An activation that has lost its key stores and sends nothing more.
 import { Address } from '../core/actors/address.ts'
 import type { Started, Stopping } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping, reincarnate } from '../core/supervision/lifecycle.ts'
+import { markOwnEnd } from '../core/supervision/returned-messages.ts'
 import { watchForDoubledGoroutines } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
 import type { WakeQueue } from '../hosting/overload/wake-queue.ts'
@@ -191,6 +192,8 @@ export class KeyLifecycle {
   #start(serve: () => void): void {
     const { cell, behavior, storedState, data, startReminders } = this.#activation
     const started = (): void => {
+      this.#activation.inherited?.onStarted(cell)
+      this.#activation.inherited = undefined
       if (this.#mayServe(this.#ownership.started(this.#conditions))) serve()
     }
     if (behavior.started === undefined) {
@@ -315,7 +318,7 @@ export class KeyLifecycle {
     activation.inbox.close()
     activation.takeBackEndedTurn()
     // Unless the actor moves, it stops, and the key gets a new one.
-    if (activation.hasRunawayTurn && why !== 'moved') cell.extra!.ensureStop().isImmediate = true
+    if (activation.hasRunawayTurn && why !== 'moved') markOwnEnd(cell).isImmediate = true
     activation.lateChanges?.check()
     this.#ownership.stop()
     try {

@@ -39,6 +39,8 @@ interface KeyActor {
   wasCalled: boolean
   /** The messages held for the key's next actor while this one stops. */
   held: Delivery[] | undefined
+  /** Set once `stop` is under way. `next` is that of the actor which takes over the mailbox, if this one stops itself. */
+  stopping?: { readonly drain: boolean; next?: Promise<void> }
 }
 
 /**
@@ -64,6 +66,8 @@ export class KeyActors {
   readonly #counts = new Map<number, number>()
   /** The followers from other copies, for keys that have no actor here yet. It must not start before its state is here. */
   readonly #inherited = new Map<string, { readonly followers: readonly FollowerWire[]; readonly at: number }>()
+  /** The actors whose keys have held messages. */
+  readonly #holding = new Set<KeyActor>()
   #isClosed = false
 
   constructor(ctx: HostContext, scope: LastingScope, inner: AnyBehavior, settings: AvailableSettings) {
@@ -81,13 +85,28 @@ export class KeyActors {
     if (this.#acceptsMessages(actor)) return ctx.forward(actor.ref, method, ...args)
     if ((actor.held?.length ?? 0) >= MAX_HELD) return gate.hold(ctx, key)
     const send = holdMessage(ctx)
-    ;(actor.held ??= []).push(ref => send(ref, method, args))
+    this.#heldFor(actor).push(ref => send(ref, method, args))
   }
   /** Calls `deliver` with the key's actor, behind the messages that are held for it. */
   send(key: string, deliver: Delivery): void {
     const actor = this.#at(key)
     if (this.#acceptsMessages(actor)) deliver(actor.ref)
-    else (actor.held ??= []).push(deliver)
+    else this.#heldFor(actor).push(deliver)
+  }
+  #heldFor(actor: KeyActor): Delivery[] {
+    this.#holding.add(actor)
+    return (actor.held ??= [])
+  }
+  /** Holds the mailbox of an actor that has stopped itself, ahead of a stop that is under way and of later messages. */
+  takeBack(key: string, id: string, mail: readonly Delivery[]): void {
+    const actor = this.#actors.get(key)
+    if (actor?.ref.id !== id) return mail.forEach(deliver => this.send(key, deliver))
+    const [{ stopping }, held] = [actor, [...mail]]
+    if (stopping !== undefined)
+      stopping.next = new Promise(stopped =>
+        held.push(ref => stopped(ref === actor.ref ? undefined : this.#stopActor(key, ref, stopping.drain))),
+      )
+    actor.held = [...held, ...this.#heldFor(actor)]
   }
   #acceptsMessages({ ref, held }: KeyActor): boolean {
     return held === undefined && !isEnding(this.#scope, ref)
@@ -118,6 +137,7 @@ export class KeyActors {
     const actor = this.#actors.get(key)
     if (actor?.ref.id !== id) return
     this.#actors.delete(key)
+    this.#holding.delete(actor)
     this.#count(key, -1)
     if (actor.held === undefined) return
     try {
@@ -151,7 +171,10 @@ export class KeyActors {
     }
   }
   get holdsMessages(): boolean {
-    return this.#actors.values().some(({ held }) => held !== undefined)
+    return this.#holding.size > 0
+  }
+  get heldCount(): number {
+    return this.#holding.values().reduce((sum, { held }) => sum + held!.length, 0)
   }
   /** Notifies the followers of these keys, or of all, that another replica may have changed their states. */
   refresh(keys: Iterable<string> = this.#actors.keys()): void {
@@ -203,8 +226,14 @@ export class KeyActors {
   /** Stops the actor of a key, after the messages that are held for it. The key's state remains. */
   async stop(key: string, drain: boolean): Promise<void> {
     const actor = this.#actors.get(key)
-    if (actor?.held === undefined) return await actor?.ref.stop({ drain })
-    await new Promise<void>(stopped => this.send(key, ref => stopped(ref.stop({ drain }))))
+    if (actor?.held === undefined) return await (actor && this.#stopActor(key, actor.ref, drain))
+    await new Promise<void>(stopped => this.send(key, ref => stopped(this.#stopActor(key, ref, drain))))
+  }
+  async #stopActor(key: string, ref: UntypedRef, drain: boolean): Promise<void> {
+    const actor = this.#actors.get(key)
+    const stopping = actor?.ref === ref ? (actor.stopping ??= { drain }) : undefined
+    await ref.stop({ drain })
+    await stopping?.next
   }
   /** Stops all actors, and spawns no new ones for held messages. */
   async stopAll(): Promise<void> {

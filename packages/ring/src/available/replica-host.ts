@@ -141,6 +141,8 @@ declareTraits(replicaHost, {
   router: true,
   internal: true,
   inspection: hostInspection,
+  takeBackMail: ({ group }: State, key, actor, mail) => group!.actors.takeBack(key, actor, mail),
+  heldTells: ({ group }: State) => group?.actors.heldCount ?? 0,
   expendable: ['hear', 'hearAll', 'meet', 'inherit'],
 })
 

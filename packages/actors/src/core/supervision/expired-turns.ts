@@ -24,8 +24,12 @@ export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, tu
   revoke(cell, () => cell.core.failures.toTroupeError(error))
   if (after !== undefined) return after(error, undefined)
   const action = requestedAction(cell.loaded!.supervision, error)
-  if (action === 'resume' && needsCopy(cell)) resumeWithCopy(cell, error, method.name)
-  else decide(cell, error, method.name, true, action)
+  // Troupe's own actors restart.
+  if (action === 'resume' && cell.status === 'running' && !managesOwnWork(cell)) {
+    if (cell.extra?.transactions === undefined) return resumeWithCopy(cell, error, method.name)
+    cell.extra.transactions.keepWork() // a persistent actor loads its state again
+  }
+  decide(cell, error, method.name, true, action)
 }
 function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): TroupeError {
   const about = { actor: cell.address.id, method: name, ran: 'unknown' as const }
@@ -35,9 +39,6 @@ function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): Troupe
     about,
   )
 }
-/** A persistent actor loads its state again instead, and Troupe's own actors restart. */
-const needsCopy = (cell: Cell): boolean =>
-  cell.status === 'running' && cell.extra?.transactions === undefined && !managesOwnWork(cell)
 
 function resumeWithCopy(cell: Cell, error: TroupeError, method: string): void {
   const { stopping } = cell.loaded!.behavior

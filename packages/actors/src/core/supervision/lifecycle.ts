@@ -29,7 +29,7 @@ import {
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
 import { drainTree, needsDrain } from './orderly-stop.ts'
-import { holdAtRouter, returnToRouter } from './returned-messages.ts'
+import { holdAtRouter, markOwnEnd, returnToRouter } from './returned-messages.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
 import { noteState } from './state-at-risk.ts'
@@ -334,6 +334,7 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
     return void drainTree(cell).then(() => requestStop(cell, false))
   }
   stop.isImmediate = true
+  stop.isEarly = false
   extra.run?.interrupt()
   // Between two incarnations there is no turn to wait for.
   if (cell.status === 'waiting' && cell.state === NO_STATE) beginStopping(cell, 'stopped', undefined)
@@ -345,8 +346,11 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
 function stopSelf(cell: Cell): void {
   // A stop in `started` is a failed start, which must not repeat.
   const isOwn = cell.status === 'running' && (cell.extra?.stop?.isOwn ?? true)
+  const isEarly = cell.status === 'running' && cell.extra?.as !== undefined && markOwnEnd(cell).isEarly
   requestStop(cell, false)
-  if (cell.extra?.stop !== undefined) cell.extra.stop.isOwn = isOwn
+  if (cell.extra?.stop === undefined) return
+  cell.extra.stop.isOwn = isOwn
+  cell.extra.stop.isEarly = isEarly
 }
 
 /** Starts a pool's member afresh in place, so that the messages in and on the way to its mailbox keep their order. */

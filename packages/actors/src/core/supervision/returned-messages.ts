@@ -1,5 +1,5 @@
-// Gives the waiting messages of a key's actor back to its router, if that has not asked for the end. A key outlives its
-// actors, so the messages go to the next one.
+// Gives the waiting messages of a key's actor back to its router, if the actor ends of its own accord. A key outlives its
+// actors, so the messages go to the next one. A `stop()` that is under way goes on with that one.
 //
 // Invariants:
 // - The router holds the key's later messages from the same step on, so the key's messages keep their order.
@@ -8,43 +8,77 @@
 import { Address } from '../actors/address.ts'
 import { argumentList } from '../actors/caller.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
-import { hasCaller, ONCE } from '../behaviors/built-in.ts'
+import type { ActorRef } from '../actors/ref.ts'
+import { hasCaller, HEARD, ONCE, WAKE } from '../behaviors/built-in.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Parcel } from '../frames/frame.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 import type { Cell } from '../turns/cell.ts'
+import type { Extra } from '../turns/extra.ts'
 import type { Mailbox, TakenMessage } from '../turns/queues/mailbox.ts'
 import { threadOf } from './thread.ts'
 
-/** Makes a router on this thread hold the messages for this actor's key. Returns it, unless it held them already. */
-export function holdAtRouter(cell: Cell): Cell | undefined {
-  const key = cell.extra?.as?.key
-  if (key === undefined || cell.parent === undefined) return undefined
+function localRouterOf(cell: Cell): Cell | undefined {
+  if (cell.extra?.as === undefined || cell.parent === undefined) return undefined
   const { directory, routes, phase } = threadOf(cell)
   const router = directory.at(routes.of(cell.parent))
-  if (router?.status !== 'running' || phase.isStopping || phase.isRetired) return undefined
-  return traitsOf(router.address.protocol)?.holdKey?.(router.state as never, key, cell.address.id) ? router : undefined
+  return router?.status !== 'running' || phase.isStopping || phase.isRetired ? undefined : router
+}
+
+/** Makes a router on this thread hold the messages for this actor's key. Returns false if it has held them already. */
+export function holdAtRouter(cell: Cell, router = localRouterOf(cell)): boolean {
+  const holdKey = router && traitsOf(router.address.protocol)?.holdKey
+  return holdKey?.(router!.state as never, cell.extra!.as!.key, cell.address.id) === true
+}
+
+/** Notes that a key's actor is about to end of its own accord, so that a `stop()` under way does not cost its messages. */
+export function markOwnEnd(cell: Cell): NonNullable<Extra['stop']> {
+  const stop = cell.extra!.ensureStop()
+  stop.isEarly ||= !stop.isImmediate
+  return stop
 }
 
 /** Called as a key's actor begins to stop. What stays in its queues becomes dead letters. */
 export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
-  const router = holdAtRouter(cell)
-  const { core, extra, mailbox } = cell
-  if (router === undefined || why === 'faulted' || !extra!.hasTakenMessage) return
-  const routed = [extra!.interleavedQueue, mailbox].flatMap(queue =>
-    queue === undefined ? [] : takeRouted(cell, queue),
-  )
+  const router = localRouterOf(cell)
+  if (router === undefined) return
+  const { as, stop, transactions, hasTakenMessage, interleavedQueue } = cell.extra!
+  const isUnasked = holdAtRouter(cell, router)
+  const { holdKey, takeBackMail } = traitsOf(router.address.protocol) ?? {}
+  const keepsMail = isUnasked || (stop?.isEarly === true && (holdKey ?? takeBackMail) !== undefined)
+  if (why === 'faulted' || !keepsMail) return
+  const hasLeftWork = transactions?.passWorkOn(router) === true
+  if (!hasTakenMessage && !hasLeftWork) return
+  // `route` takes no other built-in calls. Events go on only if their subscriptions do.
+  const isKept = (method: string): boolean =>
+    method === HEARD ? hasLeftWork : takeBackMail !== undefined || isCall(method)
+  const routed = [interleavedQueue, cell.mailbox].flatMap(queue => (queue ? takeRouted(cell, queue, isKept) : []))
+  if (hasLeftWork) routed.unshift([{ head: routeHead(cell), from: undefined, argument: [as!.key, WAKE] }, 0, undefined])
   if (routed.length === 0) return
   threadOf(cell).closeStages.accepted.hasReturned = true
-  const queue = (router.extra!.interleavedQueue ??= core.newMailbox())
+  if (takeBackMail === undefined) return queueAtRouter(router, as!.key, routed)
+  const mail = routed.map(([message]) => deliveryOf(router, message))
+  takeBackMail(router.state as never, as!.key, cell.address.id, mail)
+}
+const isCall = (method: string): boolean => !method.startsWith('~') || method === ONCE || hasCaller(method)
+const routeHead = ({ core }: Cell): number => (core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS
+
+function queueAtRouter(router: Cell, key: string, routed: readonly Routed[]): void {
+  const { core, extra } = router
+  extra!.parked?.release(key) // a stop and the messages behind it must be parked again, after these
+  const queue = (extra!.interleavedQueue ??= core.newMailbox())
   for (const [message, bytes, trace] of routed.toReversed()) queue.unshift(message, bytes, trace)
   core.scheduler.enqueue(router)
+}
+function deliveryOf(router: Cell, { head, from, argument }: TakenMessage): (to: unknown) => void {
+  const [, method, ...args] = argument as [key: string, method: string, ...args: unknown[]]
+  return to => (to as ActorRef).sendForward(router, from, (head & ASKED) !== 0, method, args)
 }
 
 type Routed = [message: TakenMessage, bytes: number, trace: unknown]
 
 /** Empties a queue, and returns the calls of others in the form in which the router has received them. */
-function takeRouted(cell: Cell, queue: Mailbox): Routed[] {
+function takeRouted(cell: Cell, queue: Mailbox, isKept: (method: string) => boolean): Routed[] {
   const { core, address, extra } = cell
   const { methods, codec } = core.platform
   const routed: Routed[] = []
@@ -53,8 +87,7 @@ function takeRouted(cell: Cell, queue: Mailbox): Routed[] {
     queue.take(message)
     const { head, from, argument } = message
     const method = methods.text(head >> METHOD_SHIFT)
-    const isCall = !method.startsWith('~') || method === ONCE || hasCaller(method)
-    if (!isCall || (from instanceof Address ? from : from?.sender)?.equals(address) === true) {
+    if (!isKept(method) || (from instanceof Address ? from : from?.sender)?.equals(address) === true) {
       core.undeliverable(address, head, from, 'stopped', argument)
       continue
     }
@@ -62,7 +95,7 @@ function takeRouted(cell: Cell, queue: Mailbox): Routed[] {
       const parcel = (head & PARCEL) === 0 ? undefined : (argument as Parcel)
       const value = parcel === undefined ? argument : codec.decode(parcel.bytes, parcel.start, parcel.end, cell)
       message.argument = [extra!.as!.key, method, ...argumentList(head & (ONE_ARGUMENT | MANY_ARGUMENTS), value)]
-      message.head = (methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS | (head & ASKED)
+      message.head = routeHead(cell) | (head & ASKED)
       routed.push([message, bytes - queue.bytes, queue.takenTrace])
     } catch {
       core.undeliverable(address, head, from, 'unreadable')

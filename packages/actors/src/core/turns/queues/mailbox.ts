@@ -29,6 +29,8 @@ export interface ParkedMessages {
   hasMessageFrom(isSender: (from: From) => boolean): boolean
   /** Returns them to the front of their queues. */
   putBackAll(): void
+  /** Does that for the messages of one key. */
+  release(key: string): void
 }
 
 /** What a message takes of the heap beyond its size: its slots in a ring that is partly empty. */

@@ -69,8 +69,9 @@ export const countWaiting = (cells: readonly Cell[]): number =>
   cells.reduce((sum, cell) => waitingIn(cell).reduce((a, b) => a + b, sum + heldBy(cell)), 0)
 
 /** How many messages a router has taken, and not passed on yet. */
-function heldBy({ extra, address, state, status }: Cell): number {
-  const count = extra?.group !== undefined && status === 'running' ? traitsOf(address.protocol)?.heldTells : undefined
+function heldBy(cell: Cell): number {
+  const { extra, address, state, status } = cell
+  const count = isRouter(cell) && status === 'running' ? traitsOf(address.protocol)?.heldTells : undefined
   return (extra?.parked?.count ?? 0) + (count?.(state as never) ?? 0)
 }
 
