@@ -7,7 +7,6 @@
 // - Instances, frozen objects and objects with methods are never copied.
 import { KeyedRefs } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
-import { traitsOf } from '../behaviors/traits.ts'
 import type { Cell } from './cell.ts'
 import { hasMethods, replaceItems, shallowCopy } from '../values/state-parts.ts'
 
@@ -17,7 +16,7 @@ const firstSeen = new WeakMap<object, { readonly actor: string; readonly origina
 /** Gives an actor its own parts of the state that the user's code has just made. */
 export function unshareState(cell: Cell): void {
   const { state } = cell
-  if (typeof state !== 'object' || state === null || traitsOf(cell.loaded!.protocol)?.internal === true) return
+  if (typeof state !== 'object' || state === null || cell.loaded!.isInternal) return
   cell.state = isFlat(state) ? { ...state } : (copyOfData(state) ?? withOwnParts(state, cell))
 }
 
