@@ -24,6 +24,13 @@ import { roleOf } from './work-rules.ts'
 const LAST_CHANCE_MS = 500
 const NODE_POLL_MS = 100
 
+/** Stricter than `!isBusy`: goroutines, timers' turns and Troupe's own actors count too. */
+function isIdle(cell: Cell): boolean {
+  const { status, mailbox, extra } = cell
+  if (status !== 'running' || (extra?.run ?? extra?.supervisor) !== undefined) return false
+  return !mailbox?.count && openTurns(cell).length === 0 && !isBusy(cell)
+}
+
 export class AcceptedMessages {
   readonly #core: SupervisionThread
   /** The actors that have not handled their earlier messages yet, or have stopped before that. */
@@ -38,6 +45,18 @@ export class AcceptedMessages {
 
   constructor(core: SupervisionThread) {
     this.#core = core
+  }
+
+  /** Undefined unless this thread has nothing to do or to wait for. Otherwise a text that each frame or turn changes. */
+  get idleMark(): string | undefined {
+    const { directory, asks, inbound, closeStages } = this.#core
+    if (closeStages.pendingHooks > 0 || [...asks].some(({ target }) => target.serial > 0)) return undefined
+    let turns = 0
+    for (const cell of directory) {
+      if (!isIdle(cell)) return undefined
+      turns += cell.turns
+    }
+    return `${inbound.arrivals} frames, ${directory.size} actors, ${turns} turns`
   }
 
   /** Waits until the routers have passed on what they have now. Resolves with their `countTurns`. */

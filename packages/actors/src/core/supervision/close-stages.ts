@@ -46,6 +46,8 @@ export interface JobLimits {
 }
 
 export type CloseRequest =
+  /** The thread replies with its `idleMark`. If it has one, the given threads first receive all of its frames. */
+  | { readonly stage: 'idle'; readonly threads: readonly number[] }
   /** The thread replies after this step of `AcceptedMessages`, with its result. */
   | { readonly stage: 'messages'; readonly step: 'passOn' | 'handle' | 'finishTells' | 'settle' }
   /** The thread replies when other nodes have its frames. */
@@ -195,6 +197,8 @@ export class CloseStages {
 
   run(request: CloseRequest): unknown {
     switch (request.stage) {
+      case 'idle':
+        return this.#idleMark(request.threads)
       case 'messages':
         return this.accepted[request.step]()
       case 'deliver':
@@ -235,6 +239,12 @@ export class CloseStages {
       case 'resources':
         return resourcesOf(this.#core).close(request.withinMs)
     }
+  }
+
+  async #idleMark(threads: readonly number[]): Promise<string | undefined> {
+    const mark = this.accepted.idleMark
+    if (mark !== undefined) await this.#flush(threads)
+    return mark
   }
 
   #leftovers(): Leftovers {

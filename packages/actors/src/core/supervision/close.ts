@@ -7,7 +7,7 @@
 // - Only the last stage cuts hooks off.
 // - Every unfinished hook is reported: by its actor, or by a count if its thread does not answer.
 // - No actor stops before the earlier messages are handled. If one is left, the close reports its actor.
-// - A system without hooks skips their stages.
+// - A system without hooks skips their stages, and an idle one those of messages.
 import { checkOptions } from '../../client/check-options.ts'
 import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
@@ -87,7 +87,7 @@ export async function stopActors(core: SupervisionThread, ending: Ending): Promi
   if (!ending.finishesJobs && (hadHooks || close.hasHooks)) await close.finishSteps()
   await close.finishShields()
   if (hadHooks || close.hasHooks) await close.stopHooked()
-  else await close.finishCalls()
+  else if (!close.wasIdle) await close.finishCalls()
   await close.finish()
   const unnamed = hadHooks || close.hasHooks ? await close.cutOff('all') : 0
   const unhandled = await close.reportDropped()
@@ -138,6 +138,8 @@ export class Close {
   #stalledMs = 0
   /** True if `finishWork` has given up, so that messages may still pass between threads. */
   #isUnsettled = false
+  /** True if `finishWork` has found no message, turn, goroutine or hook on any thread. */
+  wasIdle = false
   /** For each thread that has finished the last stage: whether it has resources to close. */
   readonly #hasResources = new Map<number, boolean>()
 
@@ -168,6 +170,7 @@ export class Close {
     // Services end first, so that a handler's send recalls them. Only then do they read their channels to the end.
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
+    if (this.#seemsIdle && (this.wasIdle = await this.#confirmIdle())) return
     const hasStalled = await this.#handleEarlier({ isLate, blockedMs })
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
@@ -185,6 +188,27 @@ export class Close {
     for (const thread of this.threads.filter(thread => this.#areSilent([thread], blockedMs)))
       this.#warnOfBlocked(thread)
     this.#stalledMs = Math.max(0, ...this.#silentMs.values())
+  }
+  /** True if this thread is idle. A node never counts as idle, as other nodes may send more. */
+  get #seemsIdle(): boolean {
+    const { platform, closeStages } = this.#core
+    return platform.node === undefined && !this.hasHooks && closeStages.accepted.idleMark !== undefined
+  }
+  /**
+   * Looks at all threads twice, with a flush in between. If all were idle and nothing has reached any of them, then
+   * nothing is in transit either. A slow thread counts as busy.
+   */
+  async #confirmIdle(): Promise<boolean> {
+    const { threads } = this
+    const look = async (flushed: readonly number[]): Promise<(string | undefined)[]> => {
+      const marks = await this.#ask<string | undefined>(threads, { stage: 'idle', threads: flushed }, () => true)
+      return threads.map(thread => marks.get(thread))
+    }
+    const first = await look(threads)
+    if (first.includes(undefined) || (await look([])).some((mark, at) => mark !== first[at])) return false
+    if (this.#ending.threads().some(thread => !threads.includes(thread))) return false
+    // From the stage `jobs` on, no timer can start one.
+    return !(await this.finishJobs({ until: this.#core.platform.now() + this.#times.jobsMs }))
   }
   /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */
   async #handleEarlier(limits: MessageLimits): Promise<boolean> {

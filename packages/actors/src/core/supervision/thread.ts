@@ -18,6 +18,7 @@ export interface SupervisionThread extends ChannelThread {
   /** Removes a stopped actor from the thread. */
   removed(cell: Cell): void
   readonly closeStages: CloseStages
+  readonly inbound: ChannelThread['inbound'] & { readonly arrivals: number }
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
   /** Set while a drain or an upgrade collects the work that is cut on this thread. */

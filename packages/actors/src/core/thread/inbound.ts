@@ -6,6 +6,7 @@ import type { Address } from '../actors/address.ts'
 import { type Ask, Chain, type From } from '../actors/ask.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { ActorCalls } from './actor-calls.ts'
+import { callNames } from './call-table.ts'
 import type { ClusterThread } from '../cluster/thread.ts'
 import type { Undelivered } from '../actors/dead-letters.ts'
 import { CHANNEL_WORDS, ChannelFrame, CLAIM, CLAIM_WORDS, ENDS, readChannelFrame } from '../frames/channel-frame.ts'
@@ -41,6 +42,8 @@ export class Inbound {
   #lastAddressWord = 0
   #lastLow = 0
   #lastHigh = 0
+  /** Counts the frames that have arrived, apart from replies and those of a close, which looks here for any traffic. */
+  arrivals = 0
 
   constructor(core: InboundThread) {
     this.#core = core
@@ -57,6 +60,7 @@ export class Inbound {
     switch (kind) {
       case frame.TELL:
       case frame.ASK: {
+        this.arrivals++
         const address = this.target(words, base)
         if (!this.#isHere(address, bytes, words, start, from)) return
         const cell = address.cell ?? address.route?.receivingCell
@@ -64,6 +68,7 @@ export class Inbound {
         return this.#message(bytes, words, base, end, from, kind === frame.ASK, address, cell)
       }
       case frame.CHANNEL:
+        this.arrivals++
         return this.#channel(bytes, words, base, end, from)
       case frame.CALL:
         return this.#call(bytes, words, base, end, from)
@@ -116,6 +121,7 @@ export class Inbound {
   #call(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): void {
     const { calls, platform } = this.#core
     const operation = words[base + 4]! & 0xffff
+    if (callNames[operation] !== 'close') this.arrivals++
     if (!calls.allows(operation, from)) {
       return this.#core.deadLetter(this.#core.systemOf(platform.thread), `call ${operation}`, 'unknown')
     }
@@ -145,6 +151,7 @@ export class Inbound {
     const { handoffs, routes } = this.#core
     const op = words[base + 4]! & 0xffff
     if (op === FLUSH || op === FLUSHED) return handoffs.flushing(op, words[base + 5]!, from)
+    this.arrivals++
     const address = this.target(words, base)
     if (op === FENCE) {
       const kind = FENCE_KINDS[words[base + 8]!] as FenceKind
