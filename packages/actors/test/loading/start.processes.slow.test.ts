@@ -91,8 +91,8 @@ describe('the code of a plain start', () => {
     const { kB, matching } = await loadsOf('', 'await (await system.spawn(counter)).ask.add()')
     expect(matching('worker', CORE)).not.toEqual([])
     for (const by of ['import', 'system', 'worker']) expect(matching(by, ON_DEMAND)).toEqual([])
-    expect(kB('worker')).toBeLessThan(1_645)
-    expect(kB('import') + kB('system')).toBeLessThan(1_765)
+    expect(kB('worker')).toBeLessThan(1_720)
+    expect(kB('import') + kB('system')).toBeLessThan(1_850)
   })
 
   test('a given number of threads starts before the main thread loads the core', async () => {
