@@ -42,10 +42,10 @@ const WORK = `TROUPE
     handlers: { set(ctx, value) { ctx.state.value = value }, print: (_, text) => console.log(text) },
   })`
 
-async function linesOf(main: string): Promise<string[]> {
+async function linesOf(main: string, warning = /^$/): Promise<string[]> {
   const imports = `TROUPE\nimport { cell, counter, job, owner, sleeper, slow } from './work.js'`
   const { stdout, stderr } = await runIn(project({ 'work.js': WORK, 'main.js': `${imports}\n${main}` }), 'main.js')
-  expect(stderr).toBe('')
+  expect(stderr.trim()).toMatch(warning)
   return stdout.split('\n')
 }
 const creating = (options: string): string =>
@@ -138,7 +138,7 @@ test('allowExitOnIdle waits for a piped goAll, but not for a piped receive besid
       } })
       ${creating('threads: 0')}
       await (await system.spawn(batch)).ask.start()`
-  expect(await linesOf(main)).toEqual(['saved'])
+  expect(await linesOf(main, /^.* dropped 1 pending pipe \(1 for batch.save\);.*$/)).toEqual(['saved'])
 })
 
 test("the program's own beforeExit listener can still use a shared system", async () => {
@@ -154,7 +154,8 @@ test('after a server has closed, a shared system stays for an awaited goroutine,
     await step(() => system.go(sleeper(2_000)).done)
     const ref = await system.spawn(counter)
     ref.tell.pass(ref, Infinity)`
-  expect(await linesOf(main)).toEqual([expect.stringMatching(/^stopping at/)])
+  const lines = await linesOf(main, /^.* dropped 1 message \(1 for counter.pass\);.*$/)
+  expect(lines).toEqual([expect.stringMatching(/^stopping at/)])
 })
 
 test('a closed server exits although its program reads a channel that nothing can write to', async () => {
