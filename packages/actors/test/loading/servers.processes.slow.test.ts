@@ -323,7 +323,9 @@ test('a thread that an exception ends calls no exit listener', async () => {
       const listen = () => process.on('exit', () => writeSync(1, 'exit'))
       const crash = () => new Promise(() => setTimeout(() => { listen(); throw new Error('broken') }))
       export const job = offload(import.meta, 'job', crash)
-      ${defining('cart', 'crash()')}
+      // Troupe's listener would keep a host thread alive.
+      const crashHost = () => (process.removeAllListeners('uncaughtException'), crash())
+      ${defining('cart', 'crashHost()')}
       const system = await createSystem({ threads: 1 })
       const ref = await system.spawn(cart)
       listen()
