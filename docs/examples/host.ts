@@ -75,6 +75,7 @@ const router = behavior(import.meta, {
       ctx.state.actors.delete(key)
     },
   },
+  supervision: { onFault: 'resume' }, // a restart would forget the actors and the calls
 })
 declareTraits<State>(router, {
   internal: true,
