@@ -94,13 +94,14 @@ test('a timeline has all entries, unless it is given a limit', () =>
     expect(lists.map(list => list.length)).toEqual([1_100, 1_050, 1_050])
   }))
 
-test('a search finds all failed runs, unless it is given a limit', () =>
+test('the pages of a search hold all failed runs', () =>
   inWorld(async ({ run, jobs }) => {
     deployed.job = fail
     await Promise.allSettled(Array.from({ length: 110 }, (_, n) => run(`${n}`).ask.run()))
     const where = { status: 'failed' } as const
-    const [all, page] = [await findKeys(jobs, { where }), await findKeys(jobs, { where, limit: 10 })]
-    expect([all.items.length, all.next, page.items.length]).toEqual([110, undefined, 10])
+    const first = await findKeys(jobs, { where })
+    const second = await findKeys(jobs, { where, after: first.next })
+    expect([first.items.length, second.items.length, second.next]).toEqual([100, 10, undefined])
   }))
 
 describe('a retry that would skip a compensated step', () => {

@@ -39,7 +39,7 @@ export interface FindOptions<Fields = IndexFields> {
   readonly orderBy?: (keyof Fields & string) | undefined
   /** Lists the greatest first. @default `false` */
   readonly reverse?: boolean | undefined
-  /** The size of a page, up to 1,000. @default all keys in one page */
+  /** The size of a page, up to 1,000. @default 100 */
   readonly limit?: number | undefined
   /** The `next` of the previous page. @default the first page */
   readonly after?: string | undefined

@@ -17,8 +17,7 @@ import {
 import { compareNames, endOfPrefix, isName, MAX_NAME_BYTES, nextName } from '../../store/names.ts'
 import type { FindOptions } from './find-keys.ts'
 
-/** In place of no limit, which SQL has no number for. No list of this length fits into memory. */
-const ALL = 2 ** 30
+const DEFAULT_LIMIT = 100
 const MAX_LIMIT = 1_000
 /** The options that `findKeys` and `countKeys` share. */
 export const QUERY_OPTIONS = { where: 'any', deadline: 'ms', partial: 'boolean' } as const
@@ -44,8 +43,8 @@ export function indexQueryOf(group: string, options: FindOptions, mayLack?: MayL
     limit: 'any',
     after: 'any',
   })
-  const { where = {}, reverse = false, limit = ALL, after } = options
-  if (options.limit !== undefined && (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT))
+  const { where = {}, reverse = false, limit = DEFAULT_LIMIT, after } = options
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
     throw new InvalidCall(`limit is ${describeValue(limit)}; it must be a whole number from 1 to ${MAX_LIMIT}`)
   if (typeof reverse !== 'boolean') throw new InvalidCall(`reverse is ${describeValue(reverse)}; write true or false`)
   let ranges = rangesOf(where, mayLack)
