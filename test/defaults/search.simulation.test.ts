@@ -11,6 +11,7 @@ const KNOWN_SEEDS = [
   10, // a close drops waiting tells
   13, // an error resets its actor
   14, // a move doubles the interval and the subscription of `started`
+  400, // a stop overtakes what a parent that has just moved tells its child
 ]
 
 test.for([...new Set([...KNOWN_SEEDS, ...seedsFrom(1, SEEDS)])])(

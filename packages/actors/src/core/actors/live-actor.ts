@@ -129,6 +129,9 @@ export interface SenderFenceView extends FrameHolder {
   holds(to: Address): boolean
   /** Calls `run` after all messages held for `to` have been sent. Requires `holds(to)`. */
   after(to: Address, run: () => void): void
+  readonly isHolding: boolean
+  /** Calls `run` after all messages that are held now have been sent. Requires `isHolding`. */
+  afterAll(run: () => void): void
 }
 
 /** Records the tells and replies of a replicated actor's turn instead of sending them (hosting/recording/recording.ts). */

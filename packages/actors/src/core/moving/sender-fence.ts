@@ -225,6 +225,14 @@ export class SenderFence<Target, Held, Queue extends { push(frame: Held): unknow
   after(target: Target, run: () => void): void {
     this.#heldFor(target).after.push(run)
   }
+  get isHolding(): boolean {
+    return this.held.size > 0
+  }
+  /** Calls `run` once the frames that are held now have been sent. Requires `isHolding`. */
+  afterAll(run: () => void): void {
+    let left = this.held.size
+    for (const { after } of this.held.values()) after.push(() => void (--left === 0 && run()))
+  }
   #heldFor(target: Target): { held: Queue; after: (() => void)[] } {
     const key = this.#keyOf(target)
     let ticket = this.tickets.get(key)
@@ -382,11 +390,9 @@ export class SenderFences {
    * Calls `then` once the messages of this recently moved actor that are held back to keep their order have been sent.
    */
   afterHeld({ address }: Cell, then: () => void): void {
-    if (this.#fences.size === 0) return then()
-    const held = [...(this.#fences.get(address.id)?.senderFence.held.values() ?? [])]
-    let left = held.length
-    if (left === 0) return then()
-    for (const { after } of held) after.push(() => void (--left === 0 && then()))
+    const fence = this.#fences.size === 0 ? undefined : this.#fences.get(address.id)?.senderFence
+    if (fence?.isHolding === true) fence.afterAll(then)
+    else then()
   }
 
   marked(ticket: number): void {

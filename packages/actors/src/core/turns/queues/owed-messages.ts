@@ -40,6 +40,7 @@ export function isBusy(cell: Cell): boolean {
     heldBy(cell) > 0 ||
     Boolean(cell.extra?.supervisor?.queuedJobs.length) ||
     cell.extra?.transactions?.isStored === false ||
+    cell.extra?.senderFence?.isHolding === true ||
     awaitsPipe(cell)
   return hasWork && hasUsersMessages(cell)
 }
@@ -132,6 +133,7 @@ export class OwedMessages {
       const { promise } = (this.#change ??= Promise.withResolvers())
       cell.extra!.attention = true
       if (cell.extra!.transactions?.isStored === false) cell.extra!.transactions.whenStored(() => this.onChange())
+      if (cell.extra!.senderFence?.isHolding === true) cell.extra!.senderFence.afterAll(() => this.onChange())
       await promise
     }
   }
