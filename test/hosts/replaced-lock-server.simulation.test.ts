@@ -65,7 +65,7 @@ test('spawns that lose the race for a name neither delay the winner nor hide its
     async cluster => {
       const spawn = (node: string) => cluster.system(node).spawn(lockServer, init, { name: 'locks' })
       const winner = await Promise.any(['a', 'b', 'c'].map(spawn))
-      await expect(spawn('b')).rejects.toThrow()
+      await expect(spawn('b')).rejects.toMatchObject({ code: 'name-taken' })
       expect(await grants(winner)).toBe(true)
       await cluster.system('a').sleep(2 * LONGEST_MS)
       expect(await grants(winner, 5_000)).toBe(true)
