@@ -88,10 +88,10 @@ test.each(['replicated', 'sharded and replicated'])('every gateway guards an Ide
     const under = (name: string) => ({ 'idempotency-key': name })
     expect(await a(`${key}print`, 1, under('k'))).toEqual([200, '1'])
     expect(await b(`${key}print`, 2, under('k'))).toEqual([422, 'idempotency-key-reused'])
-    // this answer pushes the first one out
-    expect((await a(`${key}print`, 9 * 2 ** 20, under('large')))[0]).toBe(200)
+    // one large answer pushes the first into the archive of chosen keys, and the next pushes it out of that
+    for (const name of ['large', 'larger']) expect((await a(`${key}print`, 9 * 2 ** 20, under(name)))[0]).toBe(200)
     expect(await b(`${key}print`, 1, under('k'))).toEqual([503, 'in-doubt'])
-    expect(await b(`${key}print`, 1, under('new'))).toEqual([200, '3'])
+    expect(await b(`${key}print`, 1, under('new'))).toEqual([200, '4'])
   })
 })
 
