@@ -232,7 +232,12 @@ describe('keys that sleep', () => {
     simulateWithDisks(1, async cluster => {
       const a = cluster.system('a')
       const [at, other] = [await open(a, { idle: 2_000 }), await open(a, { name: 'other' })]
-      await Promise.all([other(0).ask.append('x'), at(0).ask.append('x'), at(1).ask.remind(20_000), at(2).ask.read()])
+      await Promise.all([
+        other(0).ask.append('x'),
+        at(0).ask.append('x'),
+        at(1).ask.remind(20_000),
+        at(2).ask.append(''),
+      ])
       await a.sleep(10_000)
       for (const key of range(3)) expect(await isAwake(a, key)).toBe(false)
       expect(await (await nodeReplicasOf(a)).ask.running('other/k0')).toHaveLength(1)
