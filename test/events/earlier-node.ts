@@ -7,7 +7,7 @@ import { archiving, author } from './actors.ts'
 export type Request = readonly [what: 'note' | 'backup', argument: string] | readonly [what: 'notes' | 'leave']
 
 const [servers, name, dataDir] = process.argv.slice(2) as [string, string, string]
-const node = { name, cluster: 'shop', over: nats({ servers }), expect: 1, within: 60_000 }
+const node = { name, cluster: 'shop', over: nats({ servers }), within: 60_000 }
 const system = await createSystem({ threads: 0, askDeadline: 60_000, dataDir, node })
 const reader = await system.spawn(archiving)
 
