@@ -64,6 +64,16 @@ async function interpret(ctx: Ctx, program: Program, place: string, world: World
   if (returned !== place) effects.problems.push(`${place} has got the result of ${returned}`)
 }
 
+/** These programs race async functions, whose losers may take a signal. That makes a run stuck until it is resumed. */
+const LOST_SIGNAL = 'has taken a signal after the run had moved on'
+async function endOf(world: World): Promise<{ readonly status: string }> {
+  for (;;) {
+    const info = await world.reach(({ endedAt, status }) => endedAt !== undefined || status === 'stuck')
+    if (info.status !== 'stuck' || info.why?.includes(LOST_SIGNAL) !== true) return info
+    await world.run().ask.resume()
+  }
+}
+
 test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))('seed %i', seed =>
   inWorld(async world => {
     const random = (): number => world.sim.random()
@@ -77,10 +87,10 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))('seed %i', seed 
       await world.run().ask.signal('x')
       if (random() < 0.1) isCancelled = await world.run().ask.cancel()
       await world.sleep(random() * 30)
-      effects.problems.push(...world.logs.filter(line => line.includes('stuck')))
+      effects.problems.push(...world.logs.filter(line => line.includes('stuck') && !line.includes(LOST_SIGNAL)))
       await world.crash()
     }
-    const { status } = await world.reach(({ endedAt, status: now }) => endedAt !== undefined || now === 'stuck')
+    const { status } = await endOf(world)
     expect([status === 'stuck', status === 'cancelled', effects.problems]).toEqual([false, isCancelled, []])
     const error = await world
       .run()
