@@ -20,8 +20,9 @@ const order = workflow(import.meta, {
   name: 'order',
   async run(ctx: WorkflowContext) {
     const undo = (_: unknown, step: Step): unknown => step.group(till).at('red').with(step).ask.take()
-    const isUndone = actions.includes('start undone') && ctx.key === 'undone'
-    await ctx.step('pay', pay, { undo, ...(isUndone && { undoRefused: true }) }).catch(() => ctx.sleep(Infinity))
+    // Only this tree gets that action. Without `undoRefused`, it would make a cancelled run stuck.
+    const choice = actions.includes('start undone') && { undoRefused: ctx.key === 'undone' }
+    await ctx.step('pay', pay, { undo, ...choice }).catch(() => ctx.sleep(Infinity))
   },
 })
 
