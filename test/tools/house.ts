@@ -41,11 +41,8 @@ const ROOMS: readonly Room[] = [
   ...folders('react', /^react$/),
   room('core', /^packages\/actors\/src\/core\/[\w-]+\.ts$/, NOTHING, true),
   ...folders('core/frames core/values core/peers core/behaviors core/actors core/turns core/messaging', NOTHING, true),
-  ...folders(
-    'core/channels core/supervision core/moving core/failover core/goroutines core/context core/offload core/feeds',
-    NOTHING,
-    true,
-  ),
+  ...folders('core/channels core/supervision core/closing core/moving core/failover', NOTHING, true),
+  ...folders('core/goroutines core/context core/offload core/feeds', NOTHING, true),
   ...folders('core/groups core/cluster core/upgrade core/balance core/thread', NOTHING, true),
   ...folders('core/membership core/links', NOTHING, true),
   ...folders('disk', /^(node:(crypto|fs|fs\/promises|path|sqlite|zlib)|msgpackr\/pack)$/),

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import type { HostingThread } from '../hosting/thread.ts'
 import type { Drained } from '../core/cluster/leave.ts'
-import type { CloseOptions } from '../core/supervision/close.ts'
+import type { CloseOptions } from '../core/closing/close.ts'
 import { InvalidCall, SystemClosed } from '../core/errors.ts'
 import { SystemScope } from '../core/context/scope.ts'
 import { scopeOwner } from '../core/turns/scope-owner.ts'

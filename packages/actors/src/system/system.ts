@@ -1,5 +1,5 @@
 // The interface of a system, the user's handle. local-system.ts implements it, and so does the simulator.
-import type { CloseOptions } from '../core/supervision/close.ts'
+import type { CloseOptions } from '../core/closing/close.ts'
 import type { Upgraded, UpgradeOptions } from '../core/upgrade/rollout.ts'
 import type { Clustered } from './cluster/cluster.ts'
 import type { AnyBehavior } from '../api/behavior.ts'

@@ -5,7 +5,7 @@ import type { Ask } from '../actors/ask.ts'
 import { ASK, FIRST_SENDER, kindIn, wordsOf } from '../frames/frame.ts'
 import { failOriginalAsk } from '../messaging/remote-ask.ts'
 import { type LiveRoute, routeOf } from '../moving/live-route.ts'
-import { failAsks } from '../supervision/shutdown.ts'
+import { failAsks } from '../closing/shutdown.ts'
 import type { FailoverThread } from './thread.ts'
 
 /** Long enough for the sweeps to have checked an idle route (moving/routes.ts). */

@@ -19,7 +19,7 @@ import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed,
 import { describeArguments } from '../supervision/argument-text.ts'
 import { askGoroutineToEnd, cutGoroutine, reportCut } from '../supervision/cuts.ts'
 import { objectsIn } from '../values/objects-in.ts'
-import { isAlive, requestStop } from '../supervision/lifecycle.ts'
+import { isAlive, requestStop } from '../supervision/stop.ts'
 import { CancelScope } from '../turns/cancellation/cancel-scope.ts'
 import { ownCodec } from '../values/sendable.ts'
 import type { GoroutineRunner } from './runner.ts'

@@ -22,7 +22,7 @@ import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { addSender, failSenders, type GivenChannels } from '../channels/failed-senders.ts'
 import { Wait } from '../channels/waiter.ts'
 import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
-import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
+import { CLOSE_GRACE_MS } from '../closing/shutdown.ts'
 import {
   Aborted,
   ActorStopped,
@@ -39,7 +39,7 @@ import {
 } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
 import { cutGoroutine, reportStall } from '../supervision/cuts.ts'
-import { beginStopping, isAlive, requestStop } from '../supervision/lifecycle.ts'
+import { beginStopping, isAlive, requestStop } from '../supervision/stop.ts'
 import { go, Task } from './task.ts'
 import { threadOf } from './thread.ts'
 import { withTimeout } from '../timeout.ts'

@@ -19,7 +19,7 @@ import { failIfAbandoned } from '../channels/moves/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
-import { isWanted } from '../supervision/recalled-services.ts'
+import { isWanted } from '../closing/recalled-services.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -93,7 +93,7 @@ export class SupervisedEntry {
   isOfStartedHook = false
   /** True while no run may start, because the actor has just arrived or is about to go. */
   isHeld = false
-  /** True once a shutdown has started this service again (core/supervision/recalled-services.ts). */
+  /** True once a shutdown has started this service again (core/closing/recalled-services.ts). */
   isOnCall = false
   #inputs: Chan[] | undefined = undefined
   /** How many runs in a row have failed soon after their start, and when the latest run has started. */

@@ -15,7 +15,8 @@ import type { Turn } from '../turns/turn.ts'
 import { endContext, hook, revoke } from '../turns/turns.ts'
 import { whilePacking } from '../turns/work/kept-work.ts'
 import { managesOwnWork } from '../turns/work/under-way.ts'
-import { arrive, decide, reportFault } from './lifecycle.ts'
+import { arrive, decide } from './lifecycle.ts'
+import { reportFault } from './fault-event.ts'
 import { requestedAction } from './strategy.ts'
 
 export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, turn)): void {

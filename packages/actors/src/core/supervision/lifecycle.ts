@@ -1,35 +1,22 @@
-// The life cycle of an actor: start, fault, restart and stop.
+// The life cycle of an actor up to its stop (stop.ts): start, fault and restart.
 // - Start: expected → placed (the spawn arrives) → starting → running (`started` has settled).
 // - Restart: running → waiting (after a fault) → starting (after the backoff).
-// - Stop: any status → stopping → stopped (after its children and then its own hook).
 //
 // Invariants:
 // - Each incarnation starts with fresh state from the unchanged init. The mailbox survives a restart.
 // - An incarnation's turns are revoked, its timers and watches cancelled, and its children stopped before the next
 //   starts.
-// - `stopped` is reached once. Watchers, and callers that wait for a start, a stop or room, are notified by then.
 import { inMessage } from '../actors/display-names.ts'
-import { noteCutHolder } from '../channels/moves/holders.ts'
 import { failDroppedSenders } from '../channels/moves/kept-senders.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { unshareState } from '../turns/first-states.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
-import { type OnFault, type Started, stateOf, type Stopping, type Supervision } from '../behaviors/definition.ts'
+import { type OnFault, type Started, stateOf, type Supervision } from '../behaviors/definition.ts'
 import { childrenReady, type ChildrenReady, dispatcher } from '../behaviors/dispatcher.ts'
 import { traitsOf } from '../behaviors/traits.ts'
-import {
-  ActorStopped,
-  InvalidCall,
-  NameTaken,
-  type Ran,
-  SpawnFailed,
-  SystemClosed,
-  type TroupeError,
-} from '../errors.ts'
+import { ActorStopped, InvalidCall, NameTaken, SpawnFailed, SystemClosed, type TroupeError } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
-import { drainTree, needsDrain } from './orderly-stop.ts'
-import { holdAtRouter, markOwnEnd, returnToRouter } from './returned-messages.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
 import { noteState } from './state-at-risk.ts'
@@ -37,21 +24,17 @@ import { watchForDoubledGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/work/pipes.ts'
 import { isDefaultPolicy, type SupervisionDecision, supervise } from './strategy.ts'
 import { threadOf } from './thread.ts'
-import { runUnnested } from './trampoline.ts'
-import { withTimeout } from '../timeout.ts'
 import { Alarm } from '../timers.ts'
 import type { Lifecycle } from '../turns/thread.ts'
 import { assertNever } from '../platform.ts'
 import { NO_TURN } from '../turns/current-turn.ts'
-import { managesOwnWork } from '../turns/work/under-way.ts'
 import { takeDormant } from '../turns/work/kept-work.ts'
 import * as turns from '../turns/turns.ts'
 import type { Address } from '../actors/address.ts'
-import type { Mailbox, TakenMessage } from '../turns/queues/mailbox.ts'
-import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
-import * as deathWatch from './death-watch.ts'
-import { identify, keyOf } from '../actors/keys.ts'
+import { identify } from '../actors/keys.ts'
 import { setStatus, statusChange } from '../turns/status.ts'
+import { reportFault } from './fault-event.ts'
+import { beginStopping, endLife, isAlive, requestStop, stopSelf } from './stop.ts'
 
 /** The life cycle operations that core/turns calls, besides that of expired-turns.ts. */
 export const lifecycle: Omit<Lifecycle, 'expire'> = { proceed, fault, attend, requestStop, stopSelf }
@@ -248,12 +231,6 @@ export function decide(cell: Cell, error: unknown, method: string, ended: boolea
   act(cell, decision, error, method)
 }
 
-export function reportFault({ core, address, extra }: Cell, error: unknown, method: string, decision: OnFault): void {
-  const key = extra?.as?.key ?? keyOf(address)
-  const keyed = key === undefined ? undefined : { key }
-  core.emit('fault', { actor: address.id, ...keyed, method, error: core.failures.portable(error), decision })
-}
-
 function act(cell: Cell, decision: SupervisionDecision, error: unknown, method: string): void {
   const core = threadOf(cell)
   const { address } = cell
@@ -306,53 +283,6 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
   })
 }
 
-// ── stop ─────────────────────────────────────────────────────────────────────────────────────────────────────
-//
-// Invariants:
-// - Before `stopping` runs, the actor's turns are revoked, its waits rejected, its timers and watches cancelled, and
-//   its children stopped. Anything that the hook starts is ended after it.
-// - No message is dropped silently. Queued messages are reported as undeliverable.
-// - A goroutine is interrupted at once. An actor finishes its turn first.
-/** Stops the actor after its current turn, or with `drain` after its messages; `done` is called when it has stopped. */
-export function requestStop(cell: Cell, drain: boolean, done?: () => void): void {
-  if (cell.status === 'stopped') return done?.()
-  const core = threadOf(cell)
-  if (cell.status === 'moved') return void stopElsewhere(cell, drain, done)
-  if (core.handoffs.departures.defers(cell, () => void stopElsewhere(cell, drain, done))) return
-  const isStopping = cell.status === 'stopping'
-  if (!isStopping) cell.loaded?.mayEnd?.(cell, 'stop')
-  const drains = drain && !isStopping && (cell.extra?.stop !== undefined || needsDrain(cell))
-  const extra = cell.ensureExtra()
-  const stop = extra.ensureStop()
-  if (done !== undefined) (stop.onStopped ??= []).push(done)
-  if (isStopping) return
-  stop.isOwn = false
-  if (drains) {
-    if (stop.drains || stop.isImmediate) return
-    stop.drains = true
-    holdAtRouter(cell)
-    return void drainTree(cell).then(() => requestStop(cell, false))
-  }
-  stop.isImmediate = true
-  stop.isEarly = false
-  extra.run?.interrupt()
-  // Between two incarnations there is no turn to wait for.
-  if (cell.status === 'waiting' && cell.state === NO_STATE) beginStopping(cell, 'stopped', undefined)
-  // If the actor's handler is running right now, the request is handled when that turn ends.
-  else if (cell.turn !== core.spare) core.scheduler.enqueue(cell)
-}
-
-/** Stops the actor after its current turn, for `ctx.stop()`. */
-function stopSelf(cell: Cell): void {
-  // A stop in `started` is a failed start, which must not repeat.
-  const isOwn = cell.status === 'running' && (cell.extra?.stop?.isOwn ?? true)
-  const isEarly = cell.status === 'running' && cell.extra?.as !== undefined && markOwnEnd(cell).isEarly
-  requestStop(cell, false)
-  if (cell.extra?.stop === undefined) return
-  cell.extra.stop.isOwn = isOwn
-  cell.extra.stop.isEarly = isEarly
-}
-
 /** Starts a pool's member afresh in place, so that the messages in and on the way to its mailbox keep their order. */
 function renew(cell: Cell): void {
   const extra = cell.extra!
@@ -369,19 +299,7 @@ function renew(cell: Cell): void {
   })
 }
 
-/** Like `requestStop`, but resolves when the actor has stopped, or at once if `cell` is undefined. */
-export function stopped(cell: Cell | undefined, drain: boolean): Promise<void> {
-  return new Promise(done => {
-    if (cell === undefined) done()
-    else requestStop(cell, drain, done)
-  })
-}
-
-/** Passes a stop request on to an actor that has moved. If its new thread is lost, the actor counts as stopped. */
-async function stopElsewhere({ core, address }: Cell, drain: boolean, done: (() => void) | undefined): Promise<void> {
-  await Promise.allSettled([core.stop(address, drain)])
-  done?.()
-}
+// ── between turns ─────────────────────────────────────────────────────────────────────────────────────────────
 
 /**
  * Handles a running actor's pending requests to stop, move or report mailbox room. Returns true if no turn may start
@@ -414,11 +332,6 @@ function attend(cell: Cell): boolean {
   return true
 }
 
-/** True if the actor exists and is neither stopping nor stopped. */
-export function isAlive(cell: Cell | undefined): cell is Cell {
-  return cell !== undefined && cell.status !== 'stopping' && cell.status !== 'stopped'
-}
-
 /** True if a mailbox holds at most half of its limits for paced senders, so that these may continue. */
 function hasRoom({ mailbox, paced, extra }: Cell): boolean {
   if (extra?.parked?.isCrowded === true) return false
@@ -438,200 +351,4 @@ export function waitForRoom({ id, protocol }: Address, cell: Cell | undefined): 
   })
   if (!isRouter) return room
   return room.then(() => (cell!.loaded!.behavior as { [childrenReady]?: ChildrenReady })[childrenReady]?.(cell))
-}
-
-export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
-  if (cell.status === 'stopping' || cell.status === 'stopped') return
-  const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
-  if (cell.extra?.as !== undefined) returnToRouter(cell, why)
-  if (!phase.isStaying || cell.extra?.owed !== undefined) closeStages.dropped.onStopping(cell)
-  if (!phase.isStaying) noteCutHolder(cell, why)
-  handoffs.departures.ended(cell)
-  checkpoints.gone(cell)
-  const hasBegun = cell.status !== 'placed' && cell.status !== 'expected'
-  setStatus(cell, 'stopping')
-  cell.extra?.idleStop?.resolve(true)
-  returnMessages(cell, error)
-  // The anchor of a group of goroutines has children before it begins.
-  if (!hasBegun) return stopChildren(cell, finisher(cell, why, error))
-  if (!hasPlainEnd(cell)) return endLife(cell, why, error, finisher(cell, why, error))
-  turns.endContext(cell)
-  endOwnCalls(cell)
-  if (hasChildren(cell)) stopChildren(cell, finisher(cell, why, error))
-  else finishStopping(cell, why, error)
-}
-
-/**
- * True if stopping the actor can take the fast path: it has no handler in progress, no event publishing (feed) and no
- * `stopping` hook.
- */
-function hasPlainEnd({ turn, extra, loaded }: Cell): boolean {
-  if (turn !== undefined || loaded!.behavior.stopping !== undefined) return false
-  return extra === undefined || (!extra.concurrentTurns?.size && extra.feed === undefined)
-}
-function hasChildren({ extra }: Cell): boolean {
-  return extra !== undefined && (extra.firstChild !== undefined || (extra.remoteChildren?.size ?? 0) > 0)
-}
-/** Creates the continuation of a stop. It is a separate function so that a synchronous stop allocates no closure. */
-function finisher(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): () => void {
-  return () => finishStopping(cell, why, error)
-}
-
-/**
- * Ends an incarnation: its open turns, timers, watches and children, then its `stopping` hook and all that the hook
- * started.
- */
-function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then: () => void): void {
-  const core = threadOf(cell)
-  core.checkpoints.lifeEnded(cell)
-  turns.revoke(cell, () => (error === undefined ? stoppedError(cell, 'unknown') : core.failures.toTroupeError(error)))
-  endCallsAndChildren(cell, () => {
-    const { stopping } = cell.loaded!.behavior
-    const { closeStages } = core
-    if (stopping === undefined || cell.state === NO_STATE || closeStages.skipsHook(cell)) return then()
-    turns.hook(
-      cell,
-      'stopping',
-      ctx => stopping(ctx, why),
-      thrown => {
-        if (thrown !== undefined) {
-          reportFault(cell, thrown, 'stopping', 'stop')
-          closeStages.hookFailed(cell, thrown)
-        }
-        closeStages.untrack(cell)
-        turns.endContext(cell)
-        endCallsAndChildren(cell, then)
-      },
-      closeStages.limitsHookOf(cell) && cell.status === 'stopping' ? Infinity : undefined,
-    )
-  })
-}
-
-/** Cancels the actor's timers, watches and pending self-calls, then stops its children. */
-function endCallsAndChildren(cell: Cell, then: () => void): void {
-  endOwnCalls(cell)
-  stopChildren(cell, then)
-}
-
-function endOwnCalls(cell: Cell): void {
-  const { extra } = cell
-  if (extra === undefined) return
-  extra.systemQueue = extra.interleavedSystemQueue = extra.endNotices = undefined
-  if (extra.hasRareFields) {
-    cancelTimers(cell)
-    extra.supervisor?.end()
-    deathWatch.forget(cell)
-  }
-  threadOf(cell).feeds.stopHearing(cell)
-}
-function cancelTimers({ core, extra }: Cell): void {
-  const timers = extra?.timers
-  if (timers === undefined) return
-  for (const timer of timers.values()) {
-    core.timers.clear(timer)
-    timer.cancelled = true
-  }
-  timers.clear()
-}
-
-/** Goroutines may start their successors faster than a stop can reach them, so the wait for late ones needs an end. */
-const MAX_LATE_ROUNDS = 3
-
-function stopChildren(cell: Cell, then: () => void): void {
-  if (!hasChildren(cell)) return then()
-  const { core } = cell
-  const extra = cell.ensureExtra()
-  const children = extra.children()
-  const away = [...(extra.remoteChildren?.values() ?? [])]
-  let left = children.length + away.length
-  let lateRounds = 0
-  const childStopped = (): void => {
-    if (--left > 0) return
-    // An actor stops these only now, as a starter's shield may have needed them.
-    const late = lateRounds++ < MAX_LATE_ROUNDS ? (extra.lateChildren?.splice(0) ?? []) : []
-    left = late.length
-    for (const child of late) core.stop(child, false).then(childStopped, childStopped)
-    if (late.length > 0) return
-    extra.lateChildren = undefined
-    runUnnested(then)
-  }
-  // The goroutines of a group may start others until their stop reaches them, and the group must outlast those too.
-  if (extra.run !== undefined) {
-    extra.run.awaitLateChild = child => {
-      if (left === 0) return
-      left++
-      core.stop(child, false).then(childStopped, childStopped)
-    }
-  } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
-  // An actor that stops itself drops only its own mail. The drain of a tree has covered all but nodes of 0.8.0.
-  const isOwn = extra.stop?.isOwn === true && !managesOwnWork(cell)
-  const drains = (child: Address): boolean =>
-    isOwn || (extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child))
-  for (const child of children) requestStop(child, isOwn, childStopped)
-  for (const child of away) core.stop(child, drains(child)).then(childStopped, childStopped)
-}
-
-/** Reports a stopping actor's queued messages as undeliverable. Timer calls and notices are dropped silently. */
-function returnMessages(cell: Cell, error: TroupeError | undefined): void {
-  cell.extra?.parked?.putBackAll()
-  const { core, mailbox, extra } = cell
-  if (extra?.interleavedQueue !== undefined) returnQueue(cell, extra.interleavedQueue, error)
-  if (mailbox !== undefined) {
-    returnQueue(cell, mailbox, error)
-    core.giveMailbox(mailbox)
-  }
-  if (extra !== undefined) extra.interleavedQueue = extra.systemQueue = extra.interleavedSystemQueue = undefined
-  cell.mailbox = undefined
-}
-function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError | undefined): void {
-  while (queue.count > 0) {
-    const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
-    queue.take(message)
-    if (error !== undefined && (message.head & ASKED) !== 0) {
-      const method = core.platform.methods.text(message.head >> METHOD_SHIFT)
-      ;(message.from as Asker).fail(core.failures.ended(address, method, error))
-    }
-    core.undeliverable(address, message.head, message.from, 'stopped', message.argument)
-  }
-}
-
-/** An actor has ended only once its name is free, so that whoever reacts to its end can take the name. */
-function releaseName(cell: Cell, name: string, then: () => void): void {
-  const core = threadOf(cell)
-  const extra = cell.extra!
-  extra.name = undefined
-  const freed = core.names.release(name, cell.address)
-  if (freed === undefined || core.phase.isStopping || core.phase.isRetired) return then()
-  // A registry that is out of reach must not hold up watchers for long. Only the callers of `stop` go on waiting.
-  const callers = extra.stop?.onStopped?.splice(0)
-  for (const caller of callers ?? []) extra.stop!.onStopped!.push(() => void freed.then(caller))
-  void withTimeout(core, core.limits.askDeadline, freed).then(then)
-}
-
-function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
-  const core = threadOf(cell)
-  const { extra } = cell
-  const rare = extra?.hasRareFields === true ? extra : undefined
-  if (rare?.deferredReleases !== undefined) runReleases(cell)
-  if (rare?.name !== undefined) return releaseName(cell, rare.name, finisher(cell, why, error))
-  setStatus(cell, 'stopped')
-  failDroppedSenders(cell, cell.state === NO_STATE ? extra?.previousState : cell.state)
-  turns.endContext(cell)
-  extra?.feed?.end()
-  core.removed(cell)
-  if (cell.parent !== undefined) core.calls.childGone(cell.parent, cell)
-  deathWatch.notifyWatchers(cell, why, error)
-  cell.onStart?.(error ?? stoppedError(cell, 'no'))
-  rare?.run?.finish(error)
-  if (rare?.onRoom !== undefined) for (const done of rare.onRoom) done(error ?? stoppedError(cell, 'no'))
-  if (extra?.stop?.onStopped !== undefined) confirmStop(cell, extra.stop.onStopped)
-}
-
-/** Resolves the callers of `stop` once the stopped actor's last messages are sent. */
-function confirmStop(cell: Cell, callbacks: readonly (() => void)[]): void {
-  threadOf(cell).handoffs.senders.afterHeld(cell, () => callbacks.forEach(done => done()))
-}
-
-function stoppedError({ address: { id } }: Cell, ran: Ran): TroupeError {
-  return new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, ran })
 }

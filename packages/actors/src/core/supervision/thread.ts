@@ -5,7 +5,6 @@
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ChannelThread } from '../channels/thread.ts'
-import type { CloseRequest, CloseStages } from './close-stages.ts'
 import type { TroupeError } from '../errors.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import type { Replacements } from '../peers/replacements.ts'
@@ -17,16 +16,9 @@ export interface SupervisionThread extends ChannelThread {
   readonly core: SupervisionThread
   /** Removes a stopped actor from the thread. */
   removed(cell: Cell): void
-  readonly closeStages: CloseStages
-  readonly inbound: ChannelThread['inbound'] & { readonly arrivals: number }
-  /** Refuses new actors from now on. Resolves when the last actor has stopped. */
-  lastStopped(): Promise<void>
+  readonly closeStages: ChannelThread['closeStages'] & CloseStagesForSupervision
   /** Set while a drain or an upgrade collects the work that is cut on this thread. */
   cuts: Cut[] | undefined
-  readonly offloads: {
-    /** Closes the resources of the threads that run such functions. */
-    closeResources(withinMs: number): Promise<void>
-  }
   readonly replacements: Replacements
   /** The name registry (core/cluster/names.ts). */
   readonly names: {
@@ -90,6 +82,20 @@ export interface SupervisionThread extends ChannelThread {
   readonly calls: ChannelThread['calls'] & SupervisionCalls
 }
 
+/** What the life cycle of an actor reports to a close, and asks it. core/closing/close-stages.ts describes each. */
+interface CloseStagesForSupervision {
+  hasCutWork: boolean
+  readonly accepted: { hasReturned: boolean }
+  readonly dropped: { onStopping(cell: Cell): void }
+  track(cell: Cell): void
+  untrack(cell: Cell): void
+  refusesStart(cell: Cell): boolean
+  limitsHookOf(cell: Cell): boolean
+  skipsHook(cell: Cell): boolean
+  hookFailed(cell: Cell, error: unknown): void
+  ends(kind: 'job' | 'service' | undefined): boolean
+}
+
 /** The operations on actors that are moving away from this thread (core/moving/departures.ts). */
 interface DeparturesForSupervision {
   /** Starts the actor's next requested move, if there is one and it can start now. */
@@ -121,8 +127,6 @@ interface SupervisionCalls {
   /** Waits for the messages of an actor and its descendants (orderly-stop.ts), unless its node is too old for that. */
   passOver(address: Address, wait: TreeWait): Promise<number>
   canPassOver(address: Address): boolean
-  /** Runs one stage of the system's close on another thread of this node. */
-  close(thread: number, request: CloseRequest): Promise<unknown>
   /**
    * Rechecks a parent and child on different threads after a loss. `parented` makes the parent forget a child that has
    * ended. `orphaned` stops a child whose parent has ended.

@@ -1,5 +1,5 @@
 // A running actor: its address, state, mailbox and open turns. turns.ts runs the turns, and
-// core/supervision/lifecycle.ts starts, restarts and stops the actor. Rarely used fields are in Extra.
+// core/supervision starts, restarts and stops the actor. Rarely used fields are in Extra.
 //
 // Invariants:
 // - An arriving message is queued, fails its ask, or becomes a dead letter.

@@ -7,7 +7,7 @@
 // - Before the limit for work, a pause in which the turns do not end is given up, and tried again later.
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import { moveAway } from '../moving/evacuation.ts'
-import { isAlive, requestStop } from '../supervision/lifecycle.ts'
+import { isAlive, requestStop } from '../supervision/stop.ts'
 import { settle } from '../supervision/settling.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Intake } from '../turns/queues/intake.ts'

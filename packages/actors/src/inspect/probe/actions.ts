@@ -6,7 +6,7 @@
 import { ActorRef } from '../../core/actors/ref.ts'
 import { fromJson } from '../../client/value.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
-import { beginStopping, requestStop } from '../../core/supervision/lifecycle.ts'
+import { beginStopping, requestStop } from '../../core/supervision/stop.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
 import { Activation } from '../../persistent/activation.ts'

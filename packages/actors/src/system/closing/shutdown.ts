@@ -4,7 +4,7 @@
 //   close:  messages, steps, jobs end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ channels ─▶ threads ─▶ links, store
 //
 // Invariants:
-// - The deadline becomes a point in time once, and all stages share it (core/supervision/stage-times.ts).
+// - The deadline becomes a point in time once, and all stages share it (core/closing/stage-times.ts).
 // - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
 // - Messages are handled and jobs are finished, unless the program abandons them or the node is expelled.
 // - Whatever a stage has cut off is reported once, by the close.
@@ -21,9 +21,9 @@ import {
 } from '../../core/cluster/leave.ts'
 import { type CutOff, InvalidCall, SystemClosed } from '../../core/errors.ts'
 import { checkTimeout } from '../../core/option-checks.ts'
-import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../../core/supervision/close.ts'
-import { rejectAsks } from '../../core/supervision/shutdown.ts'
-import { type Deadline, stageTimes } from '../../core/supervision/stage-times.ts'
+import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../../core/closing/close.ts'
+import { rejectAsks } from '../../core/closing/shutdown.ts'
+import { type Deadline, stageTimes } from '../../core/closing/stage-times.ts'
 import type { HostingThread } from '../../hosting/thread.ts'
 import { withTimeout } from '../../core/timeout.ts'
 import type { Sends } from '../../hosting/host.ts'

@@ -15,7 +15,7 @@ import { checkOptions } from '../../client/check-options.ts'
 import { isLostToDeadline } from '../../core/cluster/left-behind.ts'
 import { messageOf, SystemClosed } from '../../core/errors.ts'
 import { checkOption } from '../../core/option-checks.ts'
-import { type StageTimes, stageTimes } from '../../core/supervision/stage-times.ts'
+import { type StageTimes, stageTimes } from '../../core/closing/stage-times.ts'
 import type { Gateways } from '../gateways.ts'
 import type { Shutdown } from '../closing/shutdown.ts'
 

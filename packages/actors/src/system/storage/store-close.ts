@@ -4,7 +4,7 @@
 // - The close's deadline holds while the database is down, and while a thread is blocked.
 // - A commit that the store has not confirmed is reported.
 import { CloseIncomplete } from '../../core/errors.ts'
-import { type Deadline, MIN_STORE_MS, stageTimes } from '../../core/supervision/stage-times.ts'
+import { type Deadline, MIN_STORE_MS, stageTimes } from '../../core/closing/stage-times.ts'
 import { withTimeout } from '../../core/timeout.ts'
 import type { HostingThread } from '../../hosting/thread.ts'
 

@@ -1,6 +1,6 @@
 // The control calls that keep the registry of actor names (core/cluster/names.ts).
 import { ActorRef } from '../../actors/ref.ts'
-import { isAlive } from '../../supervision/lifecycle.ts'
+import { isAlive } from '../../supervision/stop.ts'
 import type { ThreadNumber } from '../../values/local-numbers.ts'
 import { byAll, byNode, cellOf } from '../call-schemas.ts'
 

@@ -1,6 +1,6 @@
 // The control calls that report to the main thread, close a thread, and take over for a lost one.
-import type { CloseRequest } from '../../supervision/close-stages.ts'
-import { rejectAsks } from '../../supervision/shutdown.ts'
+import type { CloseRequest } from '../../closing/close-stages.ts'
+import { rejectAsks } from '../../closing/shutdown.ts'
 import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
 import { byAll, byNode, list } from '../call-schemas.ts'
 

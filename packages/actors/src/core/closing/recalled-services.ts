@@ -11,10 +11,10 @@ import type { Cell } from '../turns/cell.ts'
 import { openTurns, type Turn } from '../turns/turn.ts'
 import type { WaitNode } from '../turns/cancellation/waits.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
-import { ownerOf } from './cuts.ts'
-import { forgetAnsweredAsks } from './idle.ts'
-import { handlesMessage } from './standing-work.ts'
-import type { SupervisionThread } from './thread.ts'
+import { ownerOf } from '../supervision/cuts.ts'
+import { forgetAnsweredAsks } from '../supervision/idle.ts'
+import { handlesMessage } from '../supervision/standing-work.ts'
+import type { ClosingThread } from './thread.ts'
 
 const POLL_MS = 10
 const ACTORS_PER_MS_OF_PAUSE = 500
@@ -28,12 +28,12 @@ export const isWanted = ({ stream }: Chan): boolean =>
   (stream?.status.wantedBy?.number ?? Infinity) < FIRST_REMOTE_THREAD
 
 export class RecalledServices {
-  readonly #core: SupervisionThread
+  readonly #core: ClosingThread
   /** The actors with supervised goroutines. Undefined while no service may be recalled. */
   #actors: Cell[] | undefined = undefined
   readonly #checking = new Map<Cell, object>()
 
-  constructor(core: SupervisionThread) {
+  constructor(core: ClosingThread) {
     this.#core = core
   }
   get isActive(): boolean {

@@ -14,19 +14,19 @@ import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { resourcesOf } from '../resources.ts'
 import { AcceptedMessages } from './accepted-messages.ts'
 import { type Dropped, DroppedMessages } from './dropped-messages.ts'
-import { treeOf } from './orderly-stop.ts'
-import { askGoroutineToEnd, cutGoroutine } from './cuts.ts'
-import { emptyThread, type Round } from './emptying.ts'
+import { treeOf } from '../supervision/orderly-stop.ts'
+import { askGoroutineToEnd, cutGoroutine } from '../supervision/cuts.ts'
+import { emptyThread, type Round } from '../supervision/emptying.ts'
 import { HookMessages } from './hook-messages.ts'
 import { noteCutHolder } from '../channels/moves/holders.ts'
 import { revoke } from '../turns/turns.ts'
-import { beginStopping, requestStop, stopped } from './lifecycle.ts'
+import { beginStopping, requestStop, stopped } from '../supervision/stop.ts'
 import { RecalledServices } from './recalled-services.ts'
 import { withTimeout } from '../timeout.ts'
 import { stopAll } from './shutdown.ts'
-import { childrenOf } from './started-goroutines.ts'
-import type { SupervisionThread } from './thread.ts'
-import { actionOf } from './work-rules.ts'
+import { childrenOf } from '../supervision/started-goroutines.ts'
+import type { ClosingThread } from './thread.ts'
+import { actionOf } from '../supervision/work-rules.ts'
 
 /** After a shield has ended, its goroutine may open another to clean up. So the close checks at this interval. */
 const SHIELD_POLL_MS = 5
@@ -93,7 +93,7 @@ export type CloseRequest =
 export type Leftovers = [dropped: Dropped, unhandled: [actor: CutOff, messages: number][], hasCutTell: boolean]
 
 export class CloseStages {
-  readonly #core: SupervisionThread
+  readonly #core: ClosingThread
   readonly #hooked = new Set<Cell>()
   /** The goroutines that are inside `ctx.shield`. Like hooks, they need the other actors. */
   readonly #shielded = new Set<Cell>()
@@ -122,7 +122,7 @@ export class CloseStages {
   readonly dropped: DroppedMessages
   readonly accepted: AcceptedMessages
 
-  constructor(core: SupervisionThread) {
+  constructor(core: ClosingThread) {
     this.#core = core
     this.recalls = new RecalledServices(core)
     this.dropped = new DroppedMessages(core)

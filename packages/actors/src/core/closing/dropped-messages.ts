@@ -11,7 +11,7 @@ import { hasUsersMessages, isRouter } from '../turns/queues/owed-messages.ts'
 import { openTurns } from '../turns/turn.ts'
 import { managesOwnWork } from '../turns/work/under-way.ts'
 import { traitsOf } from '../behaviors/traits.ts'
-import type { SupervisionThread } from './thread.ts'
+import type { ClosingThread } from './thread.ts'
 
 /** Counts by a description, such as `to journal.write`. */
 export type Dropped = [kind: 'message' | 'pending pipe' | 'running turn', where: string, count: number][]
@@ -19,12 +19,12 @@ export type Dropped = [kind: 'message' | 'pending pipe' | 'running turn', where:
 const MAX_LISTED = 10
 
 export class DroppedMessages {
-  readonly #core: SupervisionThread
+  readonly #core: ClosingThread
   readonly #counts = new Map<string, Dropped[number]>()
   /** True if a shutdown has cut the turn of a tell that was sent before it. */
   hasCutTell = false
 
-  constructor(core: SupervisionThread) {
+  constructor(core: ClosingThread) {
     this.#core = core
   }
 
@@ -73,7 +73,7 @@ export class DroppedMessages {
 
 const nameOf = ({ protocol }: Address, method: string): string => `${displayBehavior(protocol.name)}.${method}`
 
-export function logDropped(core: SupervisionThread, end: 'stop' | 'shutdown', dropped: Dropped): void {
+export function logDropped(core: ClosingThread, end: 'stop' | 'shutdown', dropped: Dropped): void {
   if (dropped.length === 0) return
   const kinds = Array.from(
     Map.groupBy(dropped, ([kind]) => kind),

@@ -6,17 +6,17 @@
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { isAlive, requestStop } from './lifecycle.ts'
-import type { SupervisionThread } from './thread.ts'
+import { isAlive, requestStop } from '../supervision/stop.ts'
+import type { ClosingThread } from './thread.ts'
 
 const CHECK_INTERVAL_MS = 1
 
 export class WaitingResidents {
-  readonly #core: SupervisionThread
+  readonly #core: ClosingThread
   readonly #timeoutMs: number
   readonly #waiting = new Set<Cell>()
 
-  constructor(core: SupervisionThread, timeoutMs: number) {
+  constructor(core: ClosingThread, timeoutMs: number) {
     this.#core = core
     this.#timeoutMs = timeoutMs
   }

@@ -13,9 +13,9 @@ import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
 import type { CloseRequest, JobLimits, Leftovers, Ranked } from './close-stages.ts'
 import { logDropped } from './dropped-messages.ts'
-import { CAUSED_MESSAGES_MS, STALL_TIMEOUT_MS } from './orderly-stop.ts'
+import { CAUSED_MESSAGES_MS, STALL_TIMEOUT_MS } from '../supervision/orderly-stop.ts'
 import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
-import type { SupervisionThread } from './thread.ts'
+import type { ClosingThread } from './thread.ts'
 
 /** The options of `system.close`. */
 export interface CloseOptions {
@@ -78,7 +78,7 @@ export function checkCloseOptions(options: CloseOptions): void {
 }
 
 /** Stops all actors, and closes their resources. Resolves with the error to report if anything was cut off. */
-export async function stopActors(core: SupervisionThread, ending: Ending): Promise<CloseIncomplete | undefined> {
+export async function stopActors(core: ClosingThread, ending: Ending): Promise<CloseIncomplete | undefined> {
   const close = new Close(core, ending)
   const hadHooks = close.hasHooks
   const steps = ending.finishesJobs ? new Close(core, ending).finishSteps() : undefined
@@ -124,7 +124,7 @@ type GivesUp = (waitedMs: number, waiting: readonly number[]) => boolean
 
 /** Runs stages on the threads that live when it is made. Once a leave is overtaken, they reject with SystemClosed. */
 export class Close {
-  readonly #core: SupervisionThread
+  readonly #core: ClosingThread
   readonly #ending: Ending
   readonly threads: number[]
   /** Each thread's last reported progress counter. A change means that the close has not stalled. */
@@ -143,7 +143,7 @@ export class Close {
   /** For each thread that has finished the last stage: whether it has resources to close. */
   readonly #hasResources = new Map<number, boolean>()
 
-  constructor(core: SupervisionThread, ending: Ending) {
+  constructor(core: ClosingThread, ending: Ending) {
     this.#core = core
     this.#ending = ending
     this.threads = [core.platform.thread, ...ending.threads()]

@@ -5,8 +5,8 @@
 //   time that earlier stages have not used.
 // - Each stage leaves time for the later ones, and those that save data get a minimum even after the deadline.
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../resources.ts'
-import { STALL_TIMEOUT_MS } from './orderly-stop.ts'
-import { workLimitOf } from './settling.ts'
+import { STALL_TIMEOUT_MS } from '../supervision/orderly-stop.ts'
+import { workLimitOf } from '../supervision/settling.ts'
 import { CLOSE_GRACE_MS } from './shutdown.ts'
 
 /** When a shutdown must be over. */

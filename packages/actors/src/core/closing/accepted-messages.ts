@@ -15,10 +15,10 @@ import {
 } from '../turns/queues/owed-messages.ts'
 import { openTurns, type Turn } from '../turns/turn.ts'
 import { withTimeout } from '../timeout.ts'
-import { beginStopping } from './lifecycle.ts'
+import { beginStopping } from '../supervision/stop.ts'
 import { CLOSE_GRACE_MS } from './shutdown.ts'
-import type { SupervisionThread } from './thread.ts'
-import { roleOf } from './work-rules.ts'
+import type { ClosingThread } from './thread.ts'
+import { roleOf } from '../supervision/work-rules.ts'
 
 /** What an overdue turn gets after the hooks, as one of those may have ended its wait. */
 const LAST_CHANCE_MS = 500
@@ -32,7 +32,7 @@ function isIdle(cell: Cell): boolean {
 }
 
 export class AcceptedMessages {
-  readonly #core: SupervisionThread
+  readonly #core: ClosingThread
   /** The actors that have not handled their earlier messages yet, or have stopped before that. */
   readonly #owing = new Set<Cell>()
   /** The actors that `handle` has left in the turn of an earlier tell. */
@@ -43,7 +43,7 @@ export class AcceptedMessages {
   readonly #openSince = new Map<Turn, number>()
   readonly #silentThreads = new Set<number>()
 
-  constructor(core: SupervisionThread) {
+  constructor(core: ClosingThread) {
     this.#core = core
   }
 

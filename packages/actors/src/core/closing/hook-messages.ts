@@ -7,7 +7,7 @@ import { Address } from '../actors/address.ts'
 import type { From } from '../actors/ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { KINDS } from '../turns/extra.ts'
-import type { SupervisionThread } from './thread.ts'
+import type { ClosingThread } from './thread.ts'
 import { backoffMs } from '../../client/backoff.ts'
 
 const MAX_CHECK_INTERVAL_MS = 64
@@ -18,7 +18,7 @@ const MAX_CHECK_INTERVAL_MS = 64
 const PROXY_TIMEOUT_MS = 2_000
 
 export class HookMessages {
-  readonly #core: SupervisionThread
+  readonly #core: ClosingThread
   readonly #onProgress: () => void
   /**
    * For each actor: the turn count at which it will have handled the messages that were queued before the system began
@@ -31,7 +31,7 @@ export class HookMessages {
    */
   #receivers = new Map<Cell, number>()
 
-  constructor(core: SupervisionThread, onProgress: () => void) {
+  constructor(core: ClosingThread, onProgress: () => void) {
     this.#core = core
     this.#onProgress = onProgress
     for (const cell of core.directory) if (!isIdle(cell)) this.#backlog.set(cell, cell.turns + waitingFor(cell))

@@ -11,11 +11,11 @@ import type { Ask } from '../actors/ask.ts'
 import { loseThread as loseChannels } from '../channels/moves/loss.ts'
 import { SystemClosed } from '../errors.ts'
 import { endLost } from '../turns/work/pipes.ts'
-import { beginStopping, requestStop } from './lifecycle.ts'
+import { beginStopping, requestStop } from '../supervision/stop.ts'
 import { reportUnrouted, routesMessages } from '../turns/turns.ts'
 import { WaitingResidents } from './waiting-residents.ts'
-import { runInBatches } from './loss-backlog.ts'
-import type { SupervisionThread } from './thread.ts'
+import { runInBatches } from '../supervision/loss-backlog.ts'
+import type { ClosingThread } from './thread.ts'
 
 /** The time that open turns get to finish when the system closes. */
 export const CLOSE_GRACE_MS = 5_000
@@ -24,7 +24,7 @@ export const CLOSE_GRACE_MS = 5_000
 const SWEEP_INTERVAL_MS = 100
 
 /** Runs the last stage of a close. Resolves when all actors have stopped and their waiters have been notified. */
-export async function stopAll(core: SupervisionThread, graceMs: number): Promise<void> {
+export async function stopAll(core: ClosingThread, graceMs: number): Promise<void> {
   const lastStopped = core.lastStopped()
   const residents = new WaitingResidents(core, graceMs)
   for (const cell of [...core.directory]) {
@@ -50,7 +50,7 @@ export async function stopAll(core: SupervisionThread, graceMs: number): Promise
  * During a close: stops group proxies and routers, which hold messages for stopped actors, so that the turns waiting on
  * them can end. It runs repeatedly, as any call may create a new proxy. If `isLate`, ends all other open turns too.
  */
-function endHopelessWaits(core: SupervisionThread, residents: WaitingResidents, isLate: boolean): void {
+function endHopelessWaits(core: ClosingThread, residents: WaitingResidents, isLate: boolean): void {
   for (const cell of [...core.directory]) {
     const isRouting = routesMessages(cell)
     if (isRouting && cell.status !== 'stopping') {
@@ -73,7 +73,7 @@ function failClosed(ask: Ask): void {
 }
 
 /** Rejects all remaining asks, moves and channel waits after the last actor has stopped. */
-export function rejectAsks(core: SupervisionThread): void {
+export function rejectAsks(core: ClosingThread): void {
   core.channels.close()
   core.replacements.changed()
   for (const { address, extra } of core.handoffs.departures.leaving) {
@@ -85,7 +85,7 @@ export function rejectAsks(core: SupervisionThread): void {
 }
 
 /** Fails asks to actors of a lost thread. Asks that the thread never read are left to its replacement. */
-export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
+export function failAsks(core: ClosingThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
   const fail = (ask: Ask): void => {
     const about = { actor: ask.target.id, method: ask.method, ran: 'unknown' as const, cause }
     const error = core.nodes.lossOf(thread, what => `${inMessage(ask.target.id, ask.method)}: ${what}`, about)
@@ -109,7 +109,7 @@ export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: 
  * Handles the end of another thread. `inOrder` is true if it shut down gracefully, after moving its actors and
  * channels.
  */
-export function loseThread(core: SupervisionThread, thread: number, reason: unknown, inOrder = false): void {
+export function loseThread(core: ClosingThread, thread: number, reason: unknown, inOrder = false): void {
   if (!inOrder) loseChannels(core.channels, thread)
   const asks = [...core.asks].filter(({ target }) => core.routes.threadIdOf(target) === thread)
   // A thread that shut down gracefully has forwarded the asks for its actors, so fail only those addressed to the

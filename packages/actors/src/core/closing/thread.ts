@@ -1,0 +1,19 @@
+// The interface that a close requires of its thread. Every thread is a Core (core/thread/core.ts), and implements it.
+import type { SupervisionThread } from '../supervision/thread.ts'
+import type { CloseRequest, CloseStages } from './close-stages.ts'
+
+export interface ClosingThread extends SupervisionThread {
+  readonly core: ClosingThread
+  readonly closeStages: CloseStages
+  readonly inbound: SupervisionThread['inbound'] & { readonly arrivals: number }
+  /** Refuses new actors from now on. Resolves when the last actor has stopped. */
+  lastStopped(): Promise<void>
+  readonly offloads: {
+    /** Closes the resources of the threads that run such functions. */
+    closeResources(withinMs: number): Promise<void>
+  }
+  readonly calls: SupervisionThread['calls'] & {
+    /** Runs one stage of the system's close on another thread of this node. */
+    close(thread: number, request: CloseRequest): Promise<unknown>
+  }
+}
