@@ -125,7 +125,7 @@ async function open(options: GatewayOptions = {}) {
   const doors = {
     customers: door(customers, { reads: ['name'], allow: anyone }),
     customersAdmin: door(customers, { reads: ['name'], allow: anyone }),
-    members: door(customers, { reads: ['name'], allow: user.if(name => name === 'ann') }),
+    members: door(customers, { reads: ['name'], allow: user.if(name => name === 'ann'), allKeys: true }),
     own: door(customers, { reads: ['name'], allow: anyone, key: failing }),
     broken: door(broken, { reads: ['name'], allow: anyone }),
   }

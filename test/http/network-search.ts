@@ -60,7 +60,7 @@ async function openWorld(system: System, plan: Plan) {
   const identified: string[] = []
   const doors = {
     room: door(lobby, { reads: ['board', 'find'], events: { said }, allow: anyone }),
-    desk: door(desks, { calls: ['ticket', 'echo', 'put', 'add'], allow: user }),
+    desk: door(desks, { calls: ['ticket', 'echo', 'put', 'add'], allow: user, allKeys: true }),
     vault: door(safe, { reads: ['secret'], calls: ['write', 'values'], allow: user }),
     diary: door(diary, { calls: ['note', 'ticks'], allow: user }),
   }

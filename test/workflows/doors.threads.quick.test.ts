@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { trace } from '@opentelemetry/api'
-import { type Keyed, type System, thread } from '@troupe/actors'
+import { identity, type Keyed, type System, thread } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { prometheus, tracing } from '@troupe/actors/metrics'
@@ -31,6 +31,7 @@ const pageOf = (key: string) =>
     gateway(system, {
       refund: door(refunds, {
         calls: ['start', 'signal', 'result', 'cancel'],
+        signals: ['approved', 'note'],
         reads: ['status', 'timeline'],
         allow: anyone,
       }),
@@ -64,6 +65,42 @@ test('a door refuses a wrong input, signal or value, and shows no results of ste
   const codes = await Promise.all(calls.map(call => call.catch((error: { code: string }) => error.code)))
   expect(codes).toEqual(calls.map(() => 'invalid-arguments'))
   expect(await ask.signal('note', 'a note')).toBe(true)
+})
+
+test('a door accepts only the signals that it names', async () => {
+  const { ask } = client(
+    gateway(system, { mine: door(refunds, { calls: ['start', 'signal'], signals: ['note'], allow: anyone }) }),
+  ).mine.at('own')
+  // @ts-expect-error -- this door does not name the signal
+  await expect(ask.signal('approved', true)).rejects.toMatchObject({ status: 422, ran: 'no' })
+  expect(await ask.signal('note', 'please')).toBe(true)
+  expect(await refunds.at('own').ask.status()).toMatchObject({ signals: 1 })
+})
+
+test('a door on a workflow is refused unless it names signals that exist', () => {
+  // @ts-expect-error -- signals is missing
+  expect(() => door(refunds, { calls: ['signal'], allow: anyone })).toThrow(/signals: \[.*has approved, note/)
+  // @ts-expect-error -- also on one run, and without checks
+  expect(() => door(refunds.at('a'), { calls: ['signal'], allow: anyone, unchecked: true })).toThrow(/signals: \[/)
+  // @ts-expect-error -- there is no such signal
+  expect(() => door(refunds, { calls: ['signal'], signals: ['aproved'], allow: anyone })).toThrow(/no signal 'aproved'/)
+  expect(() => door(refunds, { calls: ['start'], signals: ['note'], allow: anyone })).toThrow(/'signal' in its calls/)
+})
+
+test('a door on a group is refused unless it is for anyone, or says which keys its callers reach', () => {
+  const user = identity<string>('user')
+  const wayOut = /key: user.key.*enter:.*allKeys: true/
+  // @ts-expect-error -- each user would reach every run
+  expect(() => door(refunds, { reads: ['status'], allow: user })).toThrow(wayOut)
+  // @ts-expect-error -- so would each caller whom a rule admits
+  expect(() => door(refunds, { reads: ['status'], allow: [user.if(Boolean), () => true] })).toThrow(wayOut)
+  // @ts-expect-error -- false opens nothing
+  expect(() => door(refunds, { reads: ['status'], allow: user, allKeys: false })).toThrow(wayOut)
+  expect(() => door(refunds, { allow: user, key: user.key(String), allKeys: true })).toThrow(/remove allKeys/)
+  expect(() => door(refunds.at('a'), { allow: user, allKeys: true })).toThrow(/allKeys is for a group/)
+  door(refunds, { reads: ['status'], allow: (who, { key }) => who?.who === key, allKeys: true })
+  door(refunds, { reads: ['status'], allow: user, key: user.key(String) })
+  door(refunds, { reads: ['status'], allow: user, enter: 'status' })
 })
 
 test('each attempt is a span in the trace of the start, also after a restart', async () => {

@@ -9,7 +9,7 @@ const system = await createSystem(settings.system)
 const rooms = await system.spawn(sharded(room))
 export const api = gateway(
   system,
-  { room: door(rooms, { calls: ['say', 'play'], events: { news }, allow: user }) },
+  { room: door(rooms, { calls: ['say', 'play'], events: { news }, allow: user, allKeys: true }) },
   { identify: request => user(request.headers.get('authorization') ?? '') },
 )
 await serve(api, settings.port)

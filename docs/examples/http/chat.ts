@@ -41,7 +41,7 @@ export const api = gateway(
   system,
   {
     room: door(rooms, { reads: ['here'], calls: ['say'], events: { said }, enter: 'enter', allow: user }),
-    keeper: door(rooms, { calls: ['ban'], allow: user.if(({ name }) => name === 'ann') }),
+    keeper: door(rooms, { calls: ['ban'], allow: user.if(({ name }) => name === 'ann'), allKeys: true }),
   },
   { identify: request => user({ name: request.headers.get('authorization') ?? '' }) },
 )

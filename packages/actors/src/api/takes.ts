@@ -26,6 +26,15 @@ export interface Issue {
   readonly message: string
   readonly path?: readonly unknown[] | undefined
 }
+/** Makes a schema of a function. */
+export function schemaOf(validate: (value: unknown) => Validated<unknown>): Schema {
+  return { '~standard': { version: 1, vendor: 'troupe', validate } }
+}
+/** Makes a schema that accepts only these strings. */
+export const oneOf = (names: readonly string[]): Schema =>
+  schemaOf(value =>
+    names.includes(value as string) ? { value } : { issues: [{ message: `this must be one of ${names.join(', ')}` }] },
+  )
 /** Returns the keys that lead to the invalid part. */
 export const keysOfIssue = ({ path = [] }: Issue): string[] =>
   Array.from(path, key => String(typeof key === 'object' && key !== null ? (key as { key: unknown }).key : key))
@@ -83,18 +92,22 @@ export function takes<
 interface Described extends Handler {
   readonly '~takes'?: Schemas
   readonly '~gives'?: Schema | undefined
+  /** Marks the handler `signal` of a workflow. Lists the signals that have a schema. */
+  readonly '~signals'?: readonly string[]
 }
-/** Returns the schemas of a handler's arguments and of its reply. */
+/** Returns the schemas of a handler's arguments and of its reply, and its signals if it is a workflow's `signal`. */
 export function schemasOf(handler: Handler): {
   readonly takes: readonly Schema[] | undefined
   readonly gives: Schema | undefined
+  readonly signals: readonly string[] | undefined
 } {
-  const { '~takes': schemas, '~gives': gives } = handler as Described
-  return { takes: schemas === undefined ? undefined : ([schemas].flat() as readonly Schema[]), gives }
+  const { '~takes': schemas, '~gives': gives, '~signals': signals } = handler as Described
+  return { takes: schemas === undefined ? undefined : ([schemas].flat() as readonly Schema[]), gives, signals }
 }
 /** Copies the argument and reply schemas of `handler` to `around`, the function that wraps it, and returns `around`. */
 export function copySchemas(handler: Handler, around: Handler): Handler {
-  const { '~takes': schemas, '~gives': gives } = handler as Described
+  const { '~takes': schemas, '~gives': gives, '~signals': signals } = handler as Described
+  if (signals !== undefined) Object.assign(around, { '~signals': signals })
   return schemas === undefined ? around : Object.assign(around, { '~takes': schemas, '~gives': gives })
 }
 

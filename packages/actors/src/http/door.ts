@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - Only what a door names is reachable, and every door needs `allow`.
+// - A door that not everybody may use says which keys of a group its callers reach.
 // - A door's type has only functions of plain data (client/door-types.ts), so a page's compiler reads no server code.
 // - An invalid door is refused when it is created, before any call.
 import type { AnyDoor, Door } from '../client/door-types.ts'
@@ -17,7 +18,7 @@ import type { Receiver } from '../api/channel.ts'
 import type { EventKind } from '../api/event.ts'
 import type { IdentityKind, KeyRule, Rule } from '../api/identity.ts'
 import type { AnyRef, Ref, ReplyOf } from '../api/ref.ts'
-import { schemasOf, type InputOf, type Schema } from '../api/takes.ts'
+import { type InputOf, oneOf, type Schema, schemaOf, schemasOf } from '../api/takes.ts'
 import type { Keyed } from '../hosting/hosted.ts'
 
 // ── types ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -32,6 +33,28 @@ export interface SaysNotWhatItTakes<Name> {
 export interface StaysInside<T> {
   readonly 'a ref does not leave through a door; reply with a key': T
 }
+/** The compile-time error shown when a door on a group is not for `anyone`, and does not say which keys callers reach. */
+export interface SaysNotWhichKeys {
+  readonly 'add key: user.key(u => u.id), or enter: a handler that refuses strangers, or allKeys: true': never
+}
+/** The options of which a door on a group needs one. */
+type KeyGuard<T, Allow, Key, Enter, AllKeys> =
+  T extends Keyed<any>
+    ? [Allow] extends [typeof anyone]
+      ? unknown
+      : [Key, Enter, AllKeys] extends [undefined, undefined, false]
+        ? SaysNotWhichKeys
+        : unknown
+    : unknown
+type SignalsIn<H> = H extends { readonly signal: { readonly '~signals': infer Names } } ? Names & string : never
+/** Makes `signals` a required option of a door that exposes the `signal` of a workflow. */
+type SignalGuard<H, C> = 'signal' extends C
+  ? [SignalsIn<H>] extends [never]
+    ? unknown
+    : { signals: unknown }
+  : unknown
+/** The arguments A of a handler F. Of a workflow's `signal`, only those for the signals S remain. */
+type OnlySignals<F, A, S> = F extends { readonly '~signals': unknown } ? Extract<A, [S, ...unknown[]]> : A
 type Named<H, M, Unchecked> = Unchecked extends true
   ? M
   : M extends keyof H
@@ -81,13 +104,24 @@ type ClientReply<F> = F extends { readonly '~gives': Schema<any, infer G> }
 /** A rule for who may call an exposed actor: `anyone`, a kind of identity, or `user.if(…)`. */
 export type Allowed = Rule | IdentityKind<any>
 /** The options of `door`, which exposes an actor to outside callers: what they may use, and who may. */
-export interface DoorOptions<H, R, C, E, K, U> {
+export interface DoorOptions<
+  H,
+  R,
+  C,
+  E,
+  K,
+  U,
+  A = Allowed | readonly Allowed[],
+  N = TakesNothing<H>,
+  O = boolean,
+  S = SignalsIn<H>,
+> {
   /**
    * The callers that may use the door: `anyone`, a kind of identity, `user.if(…)`, or a list of these, of which one is
    * enough.
    * @default required
    */
-  allow: Allowed | readonly Allowed[]
+  allow: A
   /** Handlers that are `readonly`. They can be called by GET, too, and followed live. @default none */
   reads?: readonly (R & Named<H, R, U>)[]
   /** Other handlers that can be called. @default none */
@@ -99,9 +133,17 @@ export interface DoorOptions<H, R, C, E, K, U> {
    * refuses, the caller gets no events.
    * @default everybody whom `allow` lets in may follow
    */
-  enter?: TakesNothing<H>
+  enter?: N
   /** Derives the actor's key from the caller's identity: `user.key(u => u.id)`. @default callers name the key */
   key?: K
+  /**
+   * Lets each caller whom `allow` admits name any key. A door on a group needs this, `key` or `enter`, unless it allows
+   * `anyone`.
+   * @default `false`
+   */
+  allKeys?: O
+  /** The signals that callers may send to a workflow. @default required if `calls` has a workflow's `signal` */
+  signals?: readonly S[]
   /**
    * Accepts arguments that no schema has checked. Use it only for programs that are compiled together with this one.
    * @default `false`
@@ -110,7 +152,7 @@ export interface DoorOptions<H, R, C, E, K, U> {
 }
 
 /** The rule that admits every caller, including anonymous ones. */
-export const anyone: Rule = () => true
+export const anyone = (() => true) as Rule as Rule & { readonly '~anyone': true }
 
 /**
  * Declares which handlers and events of an actor, or of all keys of a group, can be used from outside, and by whom:
@@ -125,11 +167,15 @@ export function door<
   E extends Readonly<Record<string, EventKind<any>>> = {},
   K extends KeyRule | undefined = undefined,
   U extends boolean = false,
+  A extends Allowed | readonly Allowed[] = Allowed,
+  N extends TakesNothing<H> | undefined = undefined,
+  O extends boolean = false,
+  const S extends SignalsIn<H> = never,
 >(
   to: T,
-  options: DoorOptions<H, R, C, E, K, U>,
+  options: DoorOptions<H, R, C, E, K, U, A, N, O, S> & NoInfer<KeyGuard<T, A, K, N, O> & SignalGuard<H, C>>,
 ): Door<
-  { readonly [M in keyof Pick<H, R | C>]: (...args: ClientArguments<H[M]>) => ClientReply<H[M]> },
+  { readonly [M in keyof Pick<H, R | C>]: (...args: OnlySignals<H[M], ClientArguments<H[M]>, S>) => ClientReply<H[M]> },
   R,
   { readonly [N in keyof E]: E[N] extends EventKind<infer D> ? D : never },
   T extends Keyed<any> ? (K extends KeyRule ? 'one' : 'keyed') : 'one'
@@ -145,7 +191,11 @@ type Options = DoorOptions<
   string,
   Record<string, EventKind<unknown>>,
   KeyRule,
-  boolean
+  boolean,
+  Allowed | readonly Allowed[],
+  string,
+  boolean,
+  string
 >
 
 /** A handler that a door exposes to callers. */
@@ -176,16 +226,24 @@ export class OpenDoor {
         `door: the first argument must be a ref, or what sharded() has given, and not ${describeValue(to)}`,
       )
     checkDoorOptions(nameOfDoor(to), options)
-    const { allow, events = {}, key, enter } = options
+    const { allow, events = {}, key, enter, allKeys = false } = options
     this.#to = to
     this.#options = options
     this.allow = [allow].flat() as readonly Allowed[]
     this.events = new Map(Object.entries(events))
     this.key = key
-    this.enter = enter as string | undefined
+    this.enter = enter
     if (this.allow.length === 0 || this.allow.some(rule => typeof rule !== 'function'))
       throw invalidDoor(to, 'allow says who may use it: anyone, a kind of identity, user.if(…), or a list of these')
-    if (key !== undefined && to instanceof ActorRef) throw invalidDoor(to, 'key is for a group; this is one actor')
+    if ((key !== undefined || allKeys) && to instanceof ActorRef)
+      throw invalidDoor(to, `${allKeys ? 'allKeys' : 'key'} is for a group; this is one actor`)
+    if (key !== undefined && allKeys) throw invalidDoor(to, 'key gives each caller one key, so remove allKeys')
+    if (this.isKeyed && enter === undefined && !allKeys && !this.allow.includes(anyone))
+      throw invalidDoor(
+        to,
+        'each caller could reach every key. Add key: user.key(u => u.id), or enter: a handler that refuses strangers, ' +
+          'or allKeys: true',
+      )
     const { handlers } = this // the getter throws if a handler is invalid
     const clash = [...this.events.keys()].find(name => handlers.has(name))
     if (clash !== undefined)
@@ -234,6 +292,8 @@ function checkDoorOptions(call: string, options: Options): void {
     events: 'object',
     enter: 'string',
     key: 'any',
+    allKeys: 'boolean',
+    signals: 'array',
     unchecked: 'boolean',
   })
   const { events = {}, key } = options
@@ -246,14 +306,16 @@ function checkDoorOptions(call: string, options: Options): void {
 function exposedHandlersOf(
   to: ActorRef | KeyedRefs,
   { handlers, options: rules }: BehaviorValue,
-  { reads = [], calls = [], enter, unchecked = false }: Options,
+  { reads = [], calls = [], enter, signals, unchecked = false }: Options,
 ): ReadonlyMap<string, ExposedHandler> {
-  const named = enter === undefined ? [] : [enter as string]
+  const named = enter === undefined ? [] : [enter]
   const missing = [...reads, ...calls, ...named].find(name => !Object.hasOwn(handlers, name))
   if (missing !== undefined) throw invalidDoor(to, `there is no handler '${missing}'`)
+  if (signals !== undefined && !(calls.includes('signal') && schemasOf(handlers['signal']!).signals))
+    throw invalidDoor(to, "signals is for a door on a workflow that has 'signal' in its calls")
   const all = [...new Set([...reads, ...calls])].map((name): [string, ExposedHandler] => {
     const handler = handlers[name]!
-    const { takes, gives } = schemasOf(handler)
+    const { takes, gives, signals: declared } = schemasOf(handler)
     const isRead = reads.includes(name)
     if (isRead && rules?.[name]?.readonly !== true)
       throw invalidDoor(to, `'${name}' is not readonly: say so in the options of its behavior, or list it in calls`)
@@ -263,11 +325,24 @@ function exposedHandlersOf(
         to,
         `'${name}' does not say what it takes: write takes(schema, handler), or make the door unchecked`,
       )
-    const schemas = takes ?? (unchecked ? undefined : [])
+    const schemas = declared
+      ? [signalNameOf(to, declared, signals), takes?.[1] ?? ANY_VALUE]
+      : (takes ?? (unchecked ? undefined : []))
     const { deadline: deadlineMs, cancellable } = rules?.[name] ?? {}
     return [name, { name, isRead, schemas, gives, deadlineMs, isCancellable: cancellable === true }]
   })
   return new Map(all)
+}
+
+const ANY_VALUE = schemaOf(value => ({ value }))
+/** Returns the schema of a signal's name at this door. `declared` is empty if the workflow has no schemas for signals. */
+function signalNameOf(to: ActorRef | KeyedRefs, declared: readonly string[], signals: readonly string[] = []): Schema {
+  const choice = declared.length === 0 ? '' : `; the workflow has ${declared.join(', ')}`
+  if (signals.length === 0)
+    throw invalidDoor(to, `name the signals that its callers may send, as in signals: ['name']${choice}`)
+  const unknown = signals.find(name => declared.length > 0 && !declared.includes(name))
+  if (unknown !== undefined) throw invalidDoor(to, `there is no signal '${unknown}'${choice}`)
+  return oneOf(signals)
 }
 
 /** Checks that a value from the application was made by `door`, and returns it. Throws InvalidCall otherwise. */

@@ -1,17 +1,13 @@
 // The schemas with which a door validates the arguments of a run's handlers.
 //
-// Invariant: a door accepts only the signals that have a schema, and never shows the results of steps.
+// Invariant: a door accepts only the signals that it names, and never shows the results of steps.
 import type { Handler } from '../core/behaviors/definition.ts'
-import { type DependentSchema, type Schema, takes, type Validated } from '../api/takes.ts'
-
-function schema(validate: (value: unknown) => Validated<unknown> | Promise<Validated<unknown>>): Schema {
-  return { '~standard': { version: 1, vendor: 'troupe', validate } }
-}
+import { type DependentSchema, oneOf, type Schema, schemaOf, takes, type Validated } from '../api/takes.ts'
 
 const refuse = (message: string): Validated<never> => ({ issues: [{ message }] })
 
 /** Accepts the options of `timeline`, except `values`: the results of steps stay inside. */
-export const timelineSchema: Schema = schema(value => {
+export const timelineSchema: Schema = schemaOf(value => {
   if (value === undefined) return { value }
   if (typeof value !== 'object' || value === null) return refuse('this must be an object')
   const { after = 0, limit = 1, ...rest } = value as Record<string, unknown>
@@ -24,15 +20,12 @@ export const timelineSchema: Schema = schema(value => {
 const isInteger = (value: unknown, min: number, max: number): boolean =>
   Number.isInteger(value) && (value as number) >= min && (value as number) <= max
 
-/** Gives the handler `signal(name, value)` the schemas of the workflow's signals. */
-export function takingSignals(signals: Readonly<Record<string, Schema>>, handler: Handler): Handler {
-  const names = Object.keys(signals)
-  const name = schema(value =>
-    names.includes(value as string) ? { value } : refuse(`this must be one of ${names.join(', ')}`),
-  )
+/** Gives the handler `signal(name, value)` the schemas of the workflow's signals, and makes its doors name theirs. */
+export function takingSignals(signals: Readonly<Record<string, Schema>> | undefined, handler: Handler): Handler {
+  const names = Object.keys(signals ?? {})
   const value: DependentSchema = {
-    ...schema(given => ({ value: given })),
-    '~choose': ([chosen]) => signals[chosen as string],
+    ...schemaOf(given => ({ value: given })),
+    '~choose': ([chosen]) => signals![chosen as string],
   }
-  return takes([name, value], handler) as Handler
+  return Object.assign(signals ? (takes([oneOf(names), value], handler) as Handler) : handler, { '~signals': names })
 }

@@ -96,7 +96,9 @@ export type Workflow<Input, Result, Signals = {}, Fields = {}> = Behavior<
     readonly [M in keyof RunMethods<Input, Result, Signals>]: RunMethods<Input, Result, Signals>[M] extends (
       ...args: infer A
     ) => infer R
-      ? ((ctx: unknown, ...args: A) => R) & (M extends Checked ? { readonly '~takes': 'own' } : unknown)
+      ? ((ctx: unknown, ...args: A) => R) &
+          (M extends Checked ? { readonly '~takes': 'own' } : unknown) &
+          (M extends 'signal' ? { readonly '~signals': keyof Signals } : unknown)
       : never
   },
   RunFields & Fields
@@ -182,7 +184,7 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
       return result(ctx)
     }),
     result,
-    signal: signals === undefined ? signal : takingSignals(signals, signal as Handler),
+    signal: takingSignals(signals, signal as Handler),
     cancel: own(runs.cancel),
     terminate: own(runs.terminate),
     resume: own(runs.resume),
