@@ -10,6 +10,9 @@ import { MEMBERS } from './hosting/replica-client.ts'
 import type { GroupReport } from './hosting/group-status.ts'
 import type { GroupSupervisor } from './hosting/group-supervisor.ts'
 
+/** A report takes several rounds of queries, each of which waits for slow nodes. */
+const INSPECT_DEADLINE_MS = 30_000
+
 /** Shows and changes the replicas of a group. Nodes are given by their names. */
 export interface Replicas {
   /** Reports the leader, the last decided slot and each replica's status. Replicas that do not answer are left out. */
@@ -35,7 +38,7 @@ export function replicas(ref: AnyRef): Replicas {
     await members.with({ deadline: CHANGE_DEADLINE_MS }).ask.exchange(leaving, joining)
   }
   const made: Replicas = {
-    inspect: () => members.ask.inspect(),
+    inspect: () => members.with({ deadline: INSPECT_DEADLINE_MS }).ask.inspect(),
     add: node => exchange(undefined, node),
     remove: node => exchange(node, undefined),
     replace: (from, to) => exchange(from, to),

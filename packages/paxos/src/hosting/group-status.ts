@@ -33,6 +33,7 @@ import {
 import type { ReplicaBehavior } from './replica-actor.ts'
 import type { ReplicaReport } from './replica-report.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { queryStatus } from './status-query.ts'
 import { askStore } from './storage/store-queries.ts'
 import { namesFrom } from './storage/stored-values.ts'
 
@@ -71,15 +72,13 @@ export interface GroupStatus {
   readonly leader: Leader | undefined
   readonly report: GroupReport
 }
-/** How long a node or replica may take to answer a status query. */
-const STATUS_DEADLINE_MS = 750
 /** The status deadline in a cluster of one node. No other node could answer, and a retry would only add to its load. */
 const ONLY_NODE_DEADLINE_MS = 10_000
 /** How long a node may take to open its store, before it counts as silent. */
 const NODE_START_DEADLINE_MS = 5_000
 /** Once a majority of replicas has started, a search waits this long for the others. */
 const STRAGGLER_WAIT_MS = 100
-const deadlineFor = (by: By): number => (nodesOf(by).length === 1 ? ONLY_NODE_DEADLINE_MS : STATUS_DEADLINE_MS)
+const minDeadlineFor = (by: By): number => (nodesOf(by).length === 1 ? ONLY_NODE_DEADLINE_MS : 0)
 
 /**
  * Queries all nodes for a group's status. With `waits`, starts a node's replica registry if needed; without it, a node
@@ -90,14 +89,14 @@ export async function groupStatus(
   kind: ReplicaKind,
   group: string,
   waits = false,
-  deadline = deadlineFor(by),
+  minDeadline = minDeadlineFor(by),
 ): Promise<GroupStatus> {
   const nodes = nodesOf(by)
   const found = await Promise.all([
-    ...nodes.map(name => specsOf(by, name, group, waits, deadline)),
+    ...nodes.map(name => specsOf(by, name, group, waits, minDeadline)),
     // a leaving node may have the leader, but takes no replica that is started from outside
     ...leavingNodes(by).map(async name =>
-      (await specsOf(by, name, group, false, STATUS_DEADLINE_MS))?.filter(({ seat, ref }) => ref && seat.isDurable),
+      (await specsOf(by, name, group, false, 0))?.filter(({ seat, ref }) => ref && seat.isDurable),
     ),
   ])
   const silent = nodes.filter((_, at) => found[at] === undefined)
@@ -111,7 +110,9 @@ export async function groupStatus(
     if (ref !== undefined) refs.set(member, ref)
   }
   await Promise.all([...specs.keys()].filter(member => !refs.has(member)).map(lookUp))
-  const reports = await Promise.all([...refs].map(async ([member, ref]) => ({ member, status: await statusOf(ref) })))
+  const reports = await Promise.all(
+    [...refs].map(async ([member, ref]) => ({ member, status: await statusOf(by, ref) })),
+  )
   // a replica that failed to start does not count as running; the next attempt to start it gets the error
   for (const { member, status } of reports) if (status === 'ended') refs.delete(member)
   const replicas = reports.flatMap(({ status }) => (status === undefined || status === 'ended' ? [] : status))
@@ -148,15 +149,17 @@ export async function findReplicas(
   const found = nodes.map((): readonly RunningReplica[] => [])
   const enough = Promise.withResolvers<void>()
   const all = nodes.map(async (name, at) => {
-    const onNode = (await findNodeReplicas(by, name))?.with({ deadline: deadlineFor(by) })
-    if (onNode === undefined) return
-    const running = (found[at] = await onNode.ask.running(group))
+    const registry = await findNodeReplicas(by, name)
+    if (registry === undefined) return
+    const query = <T>(ask: (onNode: Ref<NodeReplicas>) => Promise<T>): Promise<T> =>
+      queryStatus(by, registry, ask, minDeadlineFor(by))
+    const running = (found[at] = await query(({ ask }) => ask.running(group)))
     // a node has several replicas of a group only if nodes are scarce
     if (startsStored && nodes.length < (running[0]?.seat.founders.length ?? Infinity)) {
-      const specs = await onNode.ask.seats(group)
+      const specs = await query(({ ask }) => ask.seats(group))
       const stopped = specs.filter(({ member }) => !running.some(({ seat }) => seat.member === member))
       await Promise.allSettled(stopped.map(spec => startStored(by, spec)))
-      if (stopped.length > 0) found[at] = await onNode.ask.running(group)
+      if (stopped.length > 0) found[at] = await query(({ ask }) => ask.running(group))
     }
     if (wanted !== 'all' && isMajority(distinct(found.flat()))) enough.resolve()
   })
@@ -167,8 +170,8 @@ export async function findReplicas(
 /** Resolves with true if a node that answers knows that the spec's group was deleted. */
 export async function wasDeleted(by: By, spec: ReplicaSpec): Promise<boolean> {
   const answers = nodesOf(by).map(async name => {
-    const onNode = (await findNodeReplicas(by, name))?.with({ deadline: deadlineFor(by) })
-    return onNode && (await askStore(onNode, { for: 'deleted', spec }))
+    const onNode = await findNodeReplicas(by, name)
+    return onNode && (await queryStatus(by, onNode, ref => askStore(ref, { for: 'deleted', spec }), minDeadlineFor(by)))
   })
   return (await Promise.allSettled(answers)).some(one => one.status === 'fulfilled' && one.value === true)
 }
@@ -198,14 +201,19 @@ async function specsOf(
   name: string,
   group: string,
   waits: boolean,
-  deadline: number,
+  minDeadline: number,
 ): Promise<readonly { seat: ReplicaSpec; ref?: Ref<ReplicaBehavior> }[] | undefined> {
   try {
     const registry = await findNodeReplicas(by, name)
     if (registry === undefined && !waits) return undefined
-    const onNode = (registry ?? (await startRegistryInTime(by, name)))?.with({ deadline })
+    const onNode = registry ?? (await startRegistryInTime(by, name))
     if (onNode === undefined) return undefined
-    const [running, specs] = await Promise.all([onNode.ask.running(group), onNode.ask.seats(group)])
+    const [running, specs] = await queryStatus(
+      by,
+      onNode,
+      ({ ask }) => Promise.all([ask.running(group), ask.seats(group)]),
+      minDeadline,
+    )
     return [...running, ...specs.map(seat => ({ seat }))]
   } catch (error) {
     // a permanent failure, such as a data folder that is in use
@@ -224,10 +232,11 @@ async function startRegistryInTime(by: By, name: string): Promise<Ref<NodeReplic
 }
 /** Returns a replica's report, 'ended' if the replica has stopped, or undefined if it does not answer in time. */
 export async function statusOf(
+  by: By,
   ref: Ref<ReplicaBehavior>,
 ): Promise<GroupReport['replicas'][number] | 'ended' | undefined> {
   try {
-    return { ...(await ref.with({ deadline: STATUS_DEADLINE_MS }).ask.status()), ref }
+    return { ...(await queryStatus(by, ref, ({ ask }) => ask.status())), ref }
   } catch (error) {
     return error instanceof ActorStopped ? 'ended' : undefined
   }
@@ -250,7 +259,7 @@ export async function startReplica(
   const start = (): Promise<boolean> => wasSpawned(spawnRoot(by, kind, spec, { name: member, pinned: true, on }))
   const isRunning = async (): Promise<boolean> => {
     const other = await by.lookup(kind, member)
-    return other !== undefined && (await statusOf(other)) !== 'ended'
+    return other !== undefined && (await statusOf(by, other)) !== 'ended'
   }
   // the name may have belonged to a replica that was just ending
   if (!(await start()) && !(await isRunning())) await start()

@@ -71,7 +71,7 @@ async function isGrowing(ctx: WatchContext, group: string): Promise<boolean> {
   const onNode = await nodeReplicasOf(ctx)
   if (!(await askStore(onNode, { for: 'schedule', group })).some(({ at }) => at === 0)) return false
   const [replica] = await onNode.ask.running(group)
-  const status = replica && (await statusOf(replica.ref))
+  const status = replica && (await statusOf(ctx, replica.ref))
   return typeof status !== 'object' || status.growsTo !== undefined
 }
 async function notifyNodes(ctx: WatchContext): Promise<void> {

@@ -73,7 +73,7 @@ async function survey(
   const reports = await Promise.all(
     voters.map(async member => {
       const ref = await scope.lookup(peers!.kind, member)
-      return ref === undefined ? 'ended' : await statusOf(ref as Ref<ReplicaBehavior>)
+      return ref === undefined ? 'ended' : await statusOf(scope, ref as Ref<ReplicaBehavior>)
     }),
   )
   const replicas = reports.filter(report => typeof report === 'object')
