@@ -8,7 +8,7 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { IdentifiedCaller } from './access/admission.ts'
-import { consumedError, readBody, parsedBodyOf, tooLarge, readNodeBody } from './calls/body.ts'
+import { consumedError, isReset, readBody, parsedBodyOf, tooLarge, readNodeBody, untilReset } from './calls/body.ts'
 import { Denied } from './problem.ts'
 
 export interface Incoming {
@@ -83,13 +83,14 @@ export class NodeIncoming implements Incoming {
   /** The body in chunks. Leaving the loop early keeps the connection open, and the rest is discarded later. */
   get body(): AsyncIterable<Uint8Array> {
     if (this.#wasRead) return once(parsedBodyOf(this.#request))
-    return { [Symbol.asyncIterator]: () => this.#request.iterator({ destroyOnReturn: false }) }
+    const chunks = { [Symbol.asyncIterator]: () => this.#request.iterator({ destroyOnReturn: false }) }
+    return this.#request.httpVersionMajor === 2 ? untilReset(chunks, this.#request) : chunks
   }
   read(maxBytes: number): Promise<Buffer> {
     return this.#wasRead ? this.#readParsed(maxBytes) : readNodeBody(this.#request, maxBytes)
   }
   get #wasRead(): boolean {
-    return this.#request.readableDidRead || this.#request.readableEnded
+    return (this.#request.readableDidRead || this.#request.readableEnded) && !isReset(this.#request)
   }
   async #readParsed(maxBytes: number): Promise<Buffer> {
     const body = parsedBodyOf(this.#request)
@@ -103,9 +104,10 @@ export class NodeIncoming implements Incoming {
     return Array.isArray(value) ? value.join(', ') : value
   }
   get hasHungUp(): boolean {
-    return this.#response?.destroyed === true
+    return this.#response?.destroyed === true || isReset(this.#request)
   }
   signal(): AbortSignal {
+    if (this.#request.httpVersionMajor === 2) return resetSignal(this.#request)
     const disconnected = new AbortController()
     const to = this.#response
     const onClose = (): void => void (to!.writableFinished || disconnected.abort())
@@ -131,6 +133,14 @@ export class NodeIncoming implements Incoming {
     const { origin, headers } = this.head()
     return requestOf(origin + this.target, { method: this.method, signal: this.signal(), ...more }, headers)
   }
+}
+
+/** Returns a signal that is aborted when the caller of an HTTP/2 request leaves. */
+function resetSignal(request: IncomingMessage): AbortSignal {
+  const reset = new AbortController()
+  if (isReset(request)) reset.abort()
+  else request.once('aborted', () => reset.abort())
+  return reset.signal
 }
 
 /** The parts of a request that the requests within it inherit. */
@@ -200,7 +210,7 @@ export class WebIncoming implements Incoming {
   }
   async *#tracked(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     this.isPartlyRead = true
-    yield* body
+    yield* this.carrier?.httpVersionMajor === 2 ? untilReset(body, this.carrier) : body
     this.isPartlyRead = false
   }
   read(maxBytes: number): Promise<Buffer> {
@@ -211,10 +221,10 @@ export class WebIncoming implements Incoming {
     return this.#request.headers.get(name) ?? undefined
   }
   get hasHungUp(): boolean {
-    return this.#request.signal.aborted
+    return this.#request.signal.aborted || isReset(this.carrier)
   }
   signal(): AbortSignal {
-    return this.#request.signal
+    return this.carrier?.httpVersionMajor === 2 ? resetSignal(this.carrier) : this.#request.signal
   }
   /** Returns a copy without the body, so that `identify` cannot consume it. */
   request(): Request {

@@ -2,34 +2,55 @@
 // values use the tags of the JSON encoding, such as {"$set": [1, 2]}.
 //
 // Invariants:
+// - A value that can be JSON can be msgpack. Only half a surrogate pair, which UTF-8 lacks, changes: to U+FFFD.
 // - The only accepted extension type is the timestamp.
 // - Nesting and lengths are validated before decoding, because the decoder has no limits.
 // - Two messages share no state.
 import { Packr, Unpackr } from 'msgpackr/pack'
-import { decodeTree } from '../client/tags.ts'
+import { decodeTree, typeOf } from '../client/tags.ts'
 import { type Encoding, MAX_DEPTH } from '../client/value.ts'
 import { FOR_CALLERS, treeOf } from './values.ts'
 
 const TIMESTAMP = -1
 // no records and no reference graphs: each message is self-contained
 const packr = new Packr({ useRecords: false, structuredClone: false, useTimestamp32: false })
-const unpackr = new Unpackr({ useRecords: false, structuredClone: false, int64AsType: 'auto', mapsAsObjects: true })
+const unpackr = new Unpackr({ useRecords: false, structuredClone: false, int64AsType: 'auto', mapsAsObjects: false })
 const MSGPACK: Encoding = {
   ...FOR_CALLERS,
   isNative: value =>
     typeof value === 'number' ||
     value instanceof Uint8Array ||
-    (value instanceof Date && value.toJSON === Date.prototype.toJSON),
+    (value instanceof Date && value.toJSON === Date.prototype.toJSON && !Number.isNaN(value.getTime())),
 }
 
 /** Encodes a value. Throws TypeError if a part of it cannot be encoded. */
 export function toMsgpack(value: unknown): Uint8Array {
-  return new Uint8Array(packr.pack(treeOf(value, 'reply', MSGPACK)))
+  return new Uint8Array(packr.pack(forPackr(treeOf(value, 'reply', MSGPACK))))
 }
 /** Decodes a value. Throws if the bytes are not valid msgpack, or use a feature that is not accepted. */
 export function fromMsgpack(bytes: Uint8Array): unknown {
   validate(bytes)
-  return decodeTree(unpackr.unpack(bytes), Infinity)
+  return decodeTree(withRecords(unpackr.unpack(bytes)), Infinity)
+}
+
+/**
+ * Replaces what msgpackr would write wrongly. It writes integers from 2^32 as floats, and fails on objects with over
+ * 65,535 keys or with a key such as `constructor`. It has no such trouble with bigints and Maps.
+ */
+function forPackr(tree: unknown): unknown {
+  if (typeof tree === 'string') return tree.toWellFormed()
+  if (typeof tree === 'number')
+    return Number.isSafeInteger(tree) && (tree >= 2 ** 32 || tree < -(2 ** 31)) ? BigInt(tree) : tree
+  if (Array.isArray(tree)) return Array.from(tree, forPackr)
+  if (typeOf(tree) !== 'Object') return tree
+  return new Map(Object.entries(tree as object).map(([key, item]) => [key.toWellFormed(), forPackr(item)]))
+}
+/** Turns decoded Maps into objects. msgpackr's own objects would rename the key `__proto__`. */
+function withRecords(tree: unknown): unknown {
+  if (Array.isArray(tree)) return tree.map(withRecords)
+  if (!(tree instanceof Map)) return tree
+  const nameOf = (key: unknown): string => (Object(key) === key ? refuse('a key that is no text') : String(key))
+  return Object.fromEntries(Array.from(tree, ([key, item]) => [nameOf(key), withRecords(item)]))
 }
 
 /** The variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */

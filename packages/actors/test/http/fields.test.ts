@@ -24,6 +24,12 @@ const Fields = z.object({
     .union([z.string(), z.array(z.string())])
     .transform(all => [all].flat().length)
     .optional(),
+  anything: z.unknown().optional(),
+  size: z.enum(['s', 'm', 'any']).catch('any').optional(),
+  caught: z.array(z.string()).catch([]).optional(),
+  nullable: z.array(z.string()).nullish(),
+  named: z.array(z.string()).meta({ id: 'Names' }).optional(),
+  wrapped: z.preprocess(value => [value].flat(), z.array(z.string())).optional(),
   lenient: z.preprocess(value => value === '1', z.boolean()).optional(),
 })
 export const echo = behavior(import.meta, {
@@ -77,7 +83,12 @@ describe.each(['find', 'put', 'add'])('%s', handler => {
     ['text=a,b', { text: 'A,B' }],
     ['text=a&text=a', { text: 'A' }],
     ['text=0&text=1', { text: '1' }],
-    ['flag=a&flag=b&split=a&split=b', { flag: true, split: ['a', 'b'] }],
+    ['flag=no&flag=off&flag=0', expect.stringMatching(/^422 .*flag: .*repeated/)],
+    ['split=a&split=b', expect.stringMatching(/^422 .*split: .*repeated/)],
+    ['anything=a&anything=b', expect.stringMatching(/^422 .*anything: .*repeated/)],
+    ['size=s&size=m', expect.stringMatching(/^422 .*size: .*repeated/)],
+    ['caught=sea&nullable=a&named=b&wrapped=c', { caught: ['sea'], nullable: ['a'], named: ['b'], wrapped: ['c'] }],
+    ['constructor=a&constructor=b&__proto__=a', {}],
     ['joined=a&joined=b&count=a&count=b', { joined: 'a,b', count: 2 }],
     ['title=a', expect.stringMatching(/^422 .*title: Too small/)],
   ] as const)('takes %s as its schema says, and drops no value', async (query, expected) => {

@@ -5,6 +5,7 @@
 // - A sender may be idle for IDLE_TIMEOUT_MS. That time counts only while the gateway waits for data.
 // - A body that has already arrived, as most have, costs no timer and no iterator.
 import type { IncomingMessage } from 'node:http'
+import type { Http2ServerRequest } from 'node:http2'
 import { InvalidCall } from '../../core/errors.ts'
 import { Denied, notRun } from '../problem.ts'
 
@@ -16,15 +17,28 @@ export const tooLarge = (maxBytes: number): Denied =>
 const idleError = (): Denied => new Denied(408, 'request-timeout', `no data has come for ${IDLE_TIMEOUT_MS} ms`)
 const cutOffError = (): Denied => new Denied(400, 'bad-request', 'the request was cut off')
 
+/** True if the caller of an HTTP/2 request has left. Node.js then ends its body and its response as if they were whole. */
+export const isReset = (request: IncomingMessage | undefined): boolean =>
+  request?.httpVersionMajor === 2 && (request as unknown as Http2ServerRequest).aborted
+
+/** Passes the chunks of an HTTP/2 body on, and throws Denied if its stream has closed before their end. */
+export async function* untilReset(
+  body: AsyncIterable<Uint8Array>,
+  request: IncomingMessage,
+): AsyncGenerator<Uint8Array> {
+  yield* body
+  if ((request as unknown as Http2ServerRequest).stream.closed) throw cutOffError()
+}
+
 /** Reads the whole body of a node:http request. Rejects with Denied. */
 export function readNodeBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
   return new Promise((done, fail) => {
     if (Number(request.headers['content-length'] ?? 0) > maxBytes) return fail(tooLarge(maxBytes))
-    if (request.destroyed) return fail(cutOffError())
+    if (request.destroyed || isReset(request)) return fail(cutOffError())
     const chunks: Buffer[] = []
     let length = 0
     let idleTimer: NodeJS.Timeout | undefined
-    const finish = (error?: Denied): void => {
+    const finish = (error = isReset(request) ? cutOffError() : undefined): void => {
       clearTimeout(idleTimer)
       request.off('data', take).off('end', finish).off('close', cut)
       if (error === undefined) return done(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks, length))

@@ -16,3 +16,21 @@ test.each([
 ])('a schema that renames its list reads %s without dropping or joining a value', async (query, expected) => {
   expect(await new Fields(new URLSearchParams(query)).validate(schema)).toMatchObject(expected)
 })
+
+const tags = z.array(z.string()).catch([])
+test.each([
+  ['a record', z.record(z.string(), tags)],
+  ['a catchall', z.object({}).catchall(tags)],
+  ['a union', z.union([z.object({ id: z.string() }), z.object({ tag: tags })])],
+  ['an intersection', z.object({ id: z.string().optional() }).and(z.object({ tag: tags }))],
+  ['a nullable object', z.object({ tag: tags }).nullish()],
+  ['a lazy object', z.lazy(() => z.object({ tag: tags })).meta({ id: 'Query' })],
+])('%s gets a single value as a list where it takes one', async (_, lists) => {
+  expect(await new Fields([['tag', 'sea']]).validate(lists)).toEqual({ value: { tag: ['sea'] } })
+})
+
+test('a validator without a JSON Schema gets single values, and no repeated name', async () => {
+  const opaque = { '~standard': { version: 1, vendor: 'other', validate: (value: unknown) => ({ value }) } } as const
+  expect(await new Fields(new URLSearchParams('a=x')).validate(opaque)).toEqual({ value: { a: 'x' } })
+  expect(await new Fields(new URLSearchParams('a=x&a=y')).validate(opaque)).toMatchObject({ issues: [{ path: ['a'] }] })
+})

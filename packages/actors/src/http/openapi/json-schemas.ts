@@ -39,6 +39,14 @@ export class JsonSchemas {
     return this.components.has(id) && JSON.stringify(this.components.get(id)) !== JSON.stringify(part)
   }
 
+  /** Returns the schemas of which a union, an intersection or a reference consists, or else the schema itself. */
+  branchesOf(schema: unknown, followed: readonly unknown[] = []): Json[] {
+    const { $ref, allOf, oneOf = allOf, anyOf = oneOf } = Object(schema) as Json
+    if (followed.includes(schema)) return []
+    const parts = typeof $ref === 'string' ? [this.components.get($ref.slice(COMPONENTS.length))] : anyOf
+    if (!Array.isArray(parts)) return [Object(schema) as Json]
+    return parts.flatMap(part => this.branchesOf(part, [...followed, schema]))
+  }
   /** Returns true if no array can match the schema. Returns false if that is not obvious. */
   excludesArrays(schema: Json, followed: readonly unknown[] = []): boolean {
     const {
