@@ -24,7 +24,9 @@ test('it gets doors, idempotency keys and the dashboard', async () => {
   for (const _ of ['one gateway', 'another']) {
     const api = gateway(system, { tallies: door(tallies, { calls: ['add'], allow: anyone }) })
     const headers = { 'content-type': 'application/json', 'idempotency-key': 'k' }
-    const answer = await api.fetch(new Request('http://localhost/tallies/ann/add', { method: 'POST', headers }))
+    const answer = await api.fetch(new Request('http://localhost/tallies/ann/add', { method: 'POST', headers }), {
+      remoteAddr: { hostname: '192.0.2.1' },
+    })
     expect(await answer.json()).toBe(1)
   }
   expect(await tallies.at('ann').with({ idempotencyKey: 'k' }).ask.addTwice(tallies.at('bob'))).toEqual([1, 1])

@@ -17,7 +17,7 @@ async function open(cluster: SimulatedNodes, name: string, doorOf: DoorOf, limit
   return async (path, body = [], more = {}) => {
     const headers = { 'content-type': 'application/json', prefer: 'wait=20', ...more }
     const request = new Request(`http://localhost/it/${path}`, { method: 'POST', body: JSON.stringify(body), headers })
-    const response = await api.fetch(request)
+    const response = await api.fetch(request, { remoteAddr: { hostname: '192.0.2.1' } })
     const reply = response.body === null ? undefined : ((await response.json()) as { code?: string })
     return [response.status, reply?.code ?? reply]
   }

@@ -115,6 +115,7 @@ test('a call that is repeated under its idempotency key gets the first reply in 
       const headers = { accept, 'content-type': 'application/json', 'idempotency-key': first }
       const response = await api.fetch(
         new Request('http://localhost/desk/ticket', { method: 'POST', body: '"pdf"', headers }),
+        { remoteAddr: { hostname: '192.0.2.1' } },
       )
       expect(response.headers.get('content-type')).toBe(accept)
       expect(String(decoders[accept]!(Buffer.from(await response.bytes())))).toBe('pdf')

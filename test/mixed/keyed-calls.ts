@@ -1,4 +1,5 @@
 // A program that all releases run on one dataDir: `node keyed-calls.ts FOLDER ACTION…`. It prints a till's sum after each.
+import { hash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { behavior, createSystem, Refusal } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
@@ -32,7 +33,8 @@ const red = (await system.spawn(sharded(persistent(till), { shards: 1 }))).at('r
 const orders = await system.spawn(sharded(order, { shards: 1 }))
 const api = gateway(system, { till: door(red, { calls: ['put'], allow: anyone }) })
 async function post(path: string, key: string): Promise<void> {
-  const headers = { 'content-type': 'application/json', 'idempotency-key': key }
+  // an anonymous caller without an address needs a key that looks random
+  const headers = { 'content-type': 'application/json', 'idempotency-key': hash('md5', key) }
   const answer = await api.fetch(new Request(`http://localhost/till/${path}`, { method: 'POST', headers }))
   if (!answer.ok) throw new Error(await answer.text())
 }

@@ -1,4 +1,5 @@
 // Calls by way of a gateway on a node of a mixed cluster. The first release has none, so only others load this.
+import { hash } from 'node:crypto'
 import type { System } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { replicated, stale } from '@troupe/paxos'
@@ -13,7 +14,8 @@ let api: { fetch(request: Request): Promise<Response> } | undefined
 /** Gives the status, and the reply or the code of the problem. */
 export async function post(system: System, key: string, again: string | undefined): Promise<[number, unknown]> {
   api ??= gateway(system, doorsOf(await tallyOf(system)))
-  const headers = { 'content-type': 'application/json', 'idempotency-key': key, prefer: 'wait=30' }
+  // an anonymous caller without an address needs a key that looks random
+  const headers = { 'content-type': 'application/json', 'idempotency-key': hash('md5', key), prefer: 'wait=30' }
   const answer = await api.fetch(
     new Request('http://x.example/account/add', {
       method: 'POST',

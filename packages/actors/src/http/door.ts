@@ -129,9 +129,9 @@ export interface DoorOptions<
   /** Events that can be followed, by the names that callers use for them. @default none */
   events?: E
   /**
-   * A handler that is called before a caller follows the actor, and again each time that the caller reconnects. If it
-   * refuses, the caller gets no events.
-   * @default everybody whom `allow` lets in may follow
+   * A handler that is asked before each read, call and feed of this door. If it refuses or returns `false`, the caller
+   * gets nothing. Make it `readonly`.
+   * @default `allow` alone decides
    */
   enter?: N
   /** Derives the actor's key from the caller's identity: `user.key(u => u.id)`. @default callers name the key */

@@ -11,8 +11,8 @@ import { isOrigin } from './access/origins.ts'
 /** The facts about a caller that `identify` receives besides the request. */
 export interface CallerInfo {
   /**
-   * The IP address of the caller, also behind proxies; `cluster/node` for another cluster. Undefined if the framework
-   * reports none.
+   * The IP address of the caller; `cluster/node` for another cluster. Undefined if the framework reports none, and behind
+   * a proxy unless the option `proxies` or `address` is set.
    */
   readonly address: string | undefined
 }
@@ -22,8 +22,7 @@ export interface GatewayOptions {
   /**
    * Authenticates the caller, `(request, { address }) => user(…)`, and returns nothing for an anonymous caller. To
    * refuse the request, return a Response. It is called for each request, and again when a feed reconnects. If it
-   * throws, a call gets a 401. When its database is down, return a Response with the status 503: then clients try
-   * again.
+   * throws, a call gets a 401, or a 503 if the error has a system or SQL code: then clients try again.
    * @default all callers are anonymous
    */
   identify?: (
@@ -48,7 +47,7 @@ export interface GatewayOptions {
   /**
    * How many proxies are in front of the server, each of which adds an address to `X-Forwarded-For`. With 0, the header
    * is ignored.
-   * @default each hop with a private address is taken for a proxy
+   * @default `identify` gets no forwarded address, and the limits take each hop with a private address for a proxy
    */
   proxies?: number
   /**

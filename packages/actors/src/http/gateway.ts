@@ -21,6 +21,7 @@ import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gatew
 import { answerCheck } from '../system/health/health-checks.ts'
 import type { System } from '../system/system.ts'
 import { Admission } from './access/admission.ts'
+import { enter } from './access/enter.ts'
 import { watchServers } from './access/carriers.ts'
 import { Copies } from './access/copies.ts'
 import type { CallerTest } from './access/dismissals.ts'
@@ -133,7 +134,8 @@ export class OpenGateway implements ObservedGateway {
   #openapiAt = Number.NEGATIVE_INFINITY
   /** False after the warning, and outside production, as a test that calls `fetch` rightly has no address. */
   #expectsAddresses = process.env['NODE_ENV'] === 'production'
-  #warnedAt = Number.NEGATIVE_INFINITY
+  /** When each warning of the admission was last logged. */
+  readonly #warnedAt = new Map<string, number>()
 
   constructor(system: System, doors: Readonly<Record<string, AnyDoor>>, options: GatewayOptions) {
     checkGatewayOptions(options, Object.keys(doors))
@@ -144,7 +146,7 @@ export class OpenGateway implements ObservedGateway {
     this.#core = threadOf(receiver(system))
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(name, door)]))
     this.#limiter = new Limiter(options.limits ?? {})
-    this.#admission = new Admission(this.#doors, options, this.#limiter, error => this.#warn(error))
+    this.#admission = new Admission(this.#doors, options, this.#limiter, (text, error) => this.#warn(text, error))
     this.#copies = new Copies(base)
     this.#middleware = new MiddlewareChecks({
       base,
@@ -342,11 +344,11 @@ export class OpenGateway implements ObservedGateway {
     return this.#admission.addressOf(incoming)
   }
 
-  #warn(error: unknown): void {
+  #warn(text: string, error: unknown): void {
     const now = performance.now()
-    if (now - this.#warnedAt < 60_000) return // any caller with an invalid token could flood the log
-    this.#warnedAt = now
-    this.#log('warn', 'identify has thrown an error, so a caller was refused (reported once a minute)', error)
+    if (now - (this.#warnedAt.get(text) ?? -Infinity) < 60_000) return // any caller could flood the log
+    this.#warnedAt.set(text, now)
+    this.#log('warn', `${text} (reported once a minute)`, error)
   }
   #warnOfNoAddress(): void {
     if (!this.#expectsAddresses) return
@@ -398,10 +400,11 @@ export class OpenGateway implements ObservedGateway {
     const { handler } = request
     const isGet = method === 'GET' || method === 'HEAD'
     const ticket = isGet ? ticketOf(incoming) : undefined
-    if (ticket !== undefined) {
-      this.#replies.resume(ticket, request)
-      return { status: 204, headers: { 'cache-control': 'no-store' } }
-    }
+    if (ticket !== undefined)
+      return enter(request).then(() => {
+        this.#replies.resume(ticket, request)
+        return { status: 204, headers: { 'cache-control': 'no-store' } }
+      })
     if (isGet ? handler?.isRead === false : method !== 'POST' || handler === undefined) {
       const allow = handler === undefined ? 'GET, HEAD' : handler.isRead ? 'GET, HEAD, POST' : 'POST'
       throw new Denied(405, 'method-not-allowed', `use ${handler === undefined ? 'GET' : 'POST'} here`, { allow })
@@ -409,7 +412,7 @@ export class OpenGateway implements ObservedGateway {
     const isFeed = isGet && (handler === undefined || incoming.header('accept')?.includes('text/event-stream') === true)
     if (!isFeed) return this.#calls.answer(incoming, request)
     return method === 'HEAD'
-      ? { status: 200, headers: { ...STREAM_HEADERS } }
+      ? enter(request).then(() => ({ status: 200, headers: { ...STREAM_HEADERS } }))
       : this.#feedRoutes.single(incoming, request)
   }
 

@@ -1,14 +1,14 @@
 // Converts the error of a failed call into a problem document with a standard HTTP status (README.md).
 //
 // Invariants:
-// - A refusal is sent unchanged, also if it comes from an actor that the handler has called.
+// - A refusal of the application is sent unchanged, also if it comes from an actor that the handler has called.
 // - No other error's text is sent, because it may reveal internals. Callers get a fixed text, and for a fault the id of
 //   the log entry with the details.
 // - `ran` never claims more than is known.
 import { randomBytes } from 'node:crypto'
 import { STATUS_CODES } from 'node:http'
 import type { Problem } from '../client/door-types.ts'
-import { toRefusal } from '../core/values/declared-refusals.ts'
+import { isInternalRefusal, toRefusal } from '../core/values/declared-refusals.ts'
 import { ActorStopped, type Ran, Refusal, SpawnFailed, TroupeError } from '../core/errors.ts'
 import type { HttpAnswer } from './answer.ts'
 import { jsonOf } from './values.ts'
@@ -50,10 +50,10 @@ class NotRun extends Error {}
 export const notRun = (error: unknown): Error =>
   error instanceof Denied ? error : new NotRun('the handler has not run', { cause: error })
 
-/** The 4xx statuses by their names in kebab case. A refusal with such a code gets that status. */
-const CLIENT_ERROR_STATUSES = new Map([
+/** The 4xx and 5xx statuses by their names in kebab case. A refusal with such a code gets that status. */
+const ERROR_STATUSES = new Map([
   ...Object.entries(STATUS_CODES)
-    .filter(([status]) => status.startsWith('4'))
+    .filter(([status]) => Number(status) >= 400)
     .map(([status, phrase]) => [phrase!.toLowerCase().replaceAll(/\W+/g, '-'), Number(status)] as const),
   // the RFC 9110 names of two statuses, for which Node.js may have older ones
   ...([['content-too-large', 413], ['unprocessable-content', 422]] as const), // prettier-ignore
@@ -74,8 +74,6 @@ const TRANSIENT_ERRORS = new Map([
   ['node-refused', 'the node is not part of its cluster now'],
   ['aborted', 'the call was aborted'],
 ])
-/** The codes of refusals that Troupe creates itself. Their text is for operators, and is not sent to callers. */
-const INTERNAL_REFUSALS = new Set(['no-quorum', 'not-begun', 'group-refused', 'updating'])
 
 /** Converts an error into a problem document. `log` receives each error that callers must not see, with its id. */
 export function problemOf(thrown: unknown, log: (logId: string, error: unknown) => void): Problem {
@@ -90,16 +88,16 @@ export function problemOf(thrown: unknown, log: (logId: string, error: unknown) 
   if (error instanceof TroupeError && failedStart === undefined) {
     const { code, ran } = error
     const transientDetail = TRANSIENT_ERRORS.get(code)
-    const refused = error instanceof Refusal && !INTERNAL_REFUSALS.has(code) ? error.message : undefined
+    const refused = error instanceof Refusal && !isInternalRefusal(error) ? error.message : undefined
     if (transientDetail !== undefined)
       return { status: 503, code, detail: refused ?? transientDetail, ran, retryAfter: 1 }
     if (code === 'expired') return { status: 504, code, detail: refused ?? 'the actor has not replied in time', ran }
-    if (error instanceof Refusal && !wrapsError(error)) return refusalProblem(error)
+    if (refused !== undefined) return refusalProblem(error as Refusal)
   }
   const logId = randomBytes(4).toString('hex')
   log(logId, error)
   const detail = `this has failed; the server's log has it as ${logId}`
-  if (wrapsError(error)) return { status: 409, code: error.code, detail, ran: error.ran, refused: true }
+  if (error instanceof Refusal) return { status: 409, code: error.code, detail, ran: error.ran, refused: true }
   return { status: 500, code: 'fault', detail, ran: failedStart === undefined ? 'yes' : 'no' }
 }
 /** Returns the SpawnFailed if the call has waited for an actor whose `state` or `started` has thrown. */
@@ -107,17 +105,11 @@ function startFailureOf(error: unknown): SpawnFailed | undefined {
   const cause = error instanceof ActorStopped ? error.cause : error
   return cause instanceof SpawnFailed ? cause : undefined
 }
-/**
- * True for a Refusal that only wraps another error, with which a handler has rejected its deferred reply. That error's
- * text is not meant for HTTP callers.
- */
-const wrapsError = (error: unknown): error is Refusal =>
-  error instanceof Refusal && error.code === 'rejected' && error.cause !== undefined
 
 function refusalProblem({ code, message: detail, ran, data }: Refusal): Problem {
   const { retryAfter } = Object(data) as { readonly retryAfter?: unknown }
   return {
-    ...{ status: CLIENT_ERROR_STATUSES.get(code) ?? 409, code, detail, ran, refused: true },
+    ...{ status: ERROR_STATUSES.get(code) ?? 409, code, detail, ran, refused: true },
     ...(data !== undefined && { data }),
     ...(typeof retryAfter === 'number' && { retryAfter }),
   }

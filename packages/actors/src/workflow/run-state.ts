@@ -132,7 +132,7 @@ export function whyOf({ why, warning }: RunState): string | undefined {
 
 /** Returns what `status` shows of a run's state. */
 export function runInfoOf(state: RunState): RunInfo {
-  const { status, version, startedAt, endedAt, steps, finished, progress, isCancelled = false, parent } = state
+  const { status, version, startedAt, endedAt, steps, finished, progress, isCancelled = false, parent, outcome } = state
   const why = whyOf(state)
   return {
     status,
@@ -141,6 +141,7 @@ export function runInfoOf(state: RunState): RunInfo {
     finished,
     isCancelled,
     ...(why !== undefined && { why }),
+    ...(outcome && 'error' in outcome && { error: { code: outcome.error.code, message: state.why ?? '' } }),
     ...(startedAt !== undefined && { startedAt }),
     ...(endedAt !== undefined && { endedAt }),
     ...(state.retries !== undefined && { retries: state.retries }),

@@ -1,8 +1,10 @@
-// The schemas with which a door validates the arguments of a run's handlers.
+// The schemas with which a door validates the arguments of a run's handlers, and filters their replies.
 //
-// Invariant: a door accepts only the signals that it names, and never shows the results of steps.
+// Invariant: a door accepts only the signals that it names, and shows neither the results nor the errors of steps.
 import type { Handler } from '../core/behaviors/definition.ts'
 import { type DependentSchema, oneOf, type Schema, schemaOf, takes, type Validated } from '../api/takes.ts'
+import { isInternalRefusal } from '../core/values/declared-refusals.ts'
+import type { RunInfo, TimelineEntry } from './status.ts'
 
 const refuse = (message: string): Validated<never> => ({ issues: [{ message }] })
 
@@ -19,6 +21,27 @@ export const timelineSchema: Schema = schemaOf(value => {
 
 const isInteger = (value: unknown, min: number, max: number): boolean =>
   Number.isInteger(value) && (value as number) >= min && (value as number) <= max
+
+const HIDDEN = 'the reason stays on the server'
+
+/** Leaves only the text of an application's refusal. These lack their data, so each `rejected` may wrap an error. */
+function withoutInternalError<T extends Pick<RunInfo, 'error'>>(from: T): T {
+  const { error } = from
+  const isInternal = error !== undefined && (error.code === 'rejected' || isInternalRefusal(error))
+  return isInternal ? { ...from, error: { code: error.code, message: HIDDEN } } : from
+}
+/** The reply of `status` as a door shows it. `why` may quote any error. */
+export const shownStatus: Schema = schemaOf(reply => {
+  const info = withoutInternalError(reply as RunInfo)
+  return { value: info.why === undefined ? info : { ...info, why: info.error?.message ?? HIDDEN } }
+})
+/** The reply of `timeline` as a door shows it. */
+export const shownTimeline: Schema = schemaOf(reply => ({
+  value: (reply as TimelineEntry[]).map(entry => ({
+    ...withoutInternalError(entry),
+    failures: entry.failures.map(failure => ({ ...failure, error: HIDDEN })),
+  })),
+}))
 
 /** Gives the handler `signal(name, value)` the schemas of the workflow's signals, and makes its doors name theirs. */
 export function takingSignals(signals: Readonly<Record<string, Schema>> | undefined, handler: Handler): Handler {

@@ -36,8 +36,10 @@ export interface RunInfo {
   readonly status: RunStatus
   /** The version of the workflow with which the run has started. */
   readonly version: number
-  /** Why the run is stuck, has failed, is being undone, or needs attention. */
+  /** Why the run is stuck, has failed, is being undone, or needs attention. A door shows only the text of your refusals. */
   readonly why?: string
+  /** The refusal with which the run has ended. */
+  readonly error?: { readonly code: string; readonly message: string }
   /** When `start` was called. */
   readonly startedAt?: number
   /** When the run has ended. */
@@ -115,7 +117,7 @@ export interface FailedAttempt {
   readonly startedAt: number
   /** When it has failed. */
   readonly endedAt: number
-  /** What it has thrown, as text. */
+  /** What it has thrown, as text. A door hides it. */
   readonly error: string
 }
 

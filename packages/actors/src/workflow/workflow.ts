@@ -42,7 +42,7 @@ import {
   RETRY_CHILD,
   START_CHILD,
 } from './run-store.ts'
-import { takingSignals, timelineSchema } from './schemas.ts'
+import { shownStatus, shownTimeline, takingSignals, timelineSchema } from './schemas.ts'
 import type { RunFields, RunInfo, TimelineEntry, TimelineOptions } from './status.ts'
 import { threadOf } from './thread.ts'
 import { AWAIT_RESULT, type ResultWaiter } from './waiting/results.ts'
@@ -190,8 +190,12 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
     resume: own(runs.resume),
     retry: own(retry),
     delete: own(deleteRun),
-    status: (ctx: Ctx) => runInfoOf(ctx.state),
-    timeline: takes(timelineSchema, (ctx: Ctx, options) => timeline(ctx, options as TimelineOptions | undefined)),
+    status: takes([], (ctx: Ctx) => runInfoOf(ctx.state), shownStatus),
+    timeline: takes(
+      timelineSchema,
+      (ctx: Ctx, options) => timeline(ctx, options as TimelineOptions | undefined),
+      shownTimeline,
+    ),
     [AWAIT_RESULT]: own((resident, waiters: ResultWaiter[]) => resident.waiters.takeOver(waiters)),
     [DUE]: own(runs.onDue),
     [GRANTED]: own(onGrant),

@@ -356,7 +356,18 @@ describe('the copy of a request', () => {
     expect(runs).toBe(2)
   })
 
-  test('is not confused with a call that middleware makes to another door', async () => {
+  test('does not run if middleware sends it to another door in a new Request', async () => {
+    let runs = 0
+    const { api } = await createApi({ base: '/api', identify: () => void runs++ })
+    const app = new Hono().all('*', ({ req, env }) =>
+      api.fetch(new Request(req.url.replace('/notes/', '/admin/'), { method: req.method }), env),
+    )
+    const port = await listen(serveHono(app), api)
+    expect(reached(await overSocket(port, { path: '/notes/x/read', args: [] }, {}))).toBeUndefined()
+    expect(runs).toBe(0)
+  })
+
+  test('is not confused with a read that middleware makes of another door', async () => {
     const { api } = await createApi({ base: '/api' })
     const answers: unknown[] = []
     const handler = async (request: Request): Promise<Response> => {
@@ -407,14 +418,14 @@ describe('the copy of a request', () => {
     expect(await inStream(port, '/api/notes/x/read', {})).toContain('"retryAfter":42')
   })
 
-  test("is not needed for a key in a framework's test request, but a needless escape is redirected", async () => {
+  test('cannot be made of an injected request, so each other spelling is redirected', async () => {
     const { api } = await createApi({ base: '/api' })
     const app = hono().all('/api/*', c => api.fetch(c.req.raw, c.env))
     const fastify = Fastify().all('/api/*', (request, reply) => api.node(request.raw, reply.hijack().raw))
-    const needless = ['/api/%6Eotes/x/read', '/api/notes/%78/read', '/api/notes/x/%72ead'].map(
-      url => [url, 308] as const,
+    const others = ['/api/%6Eotes/x/read', '/api/notes/%78/read', '/api/notes/x/%72ead', '/api/notes/bö@x/read'].map(
+      url => [encodeURI(url).replaceAll('%25', '%'), 308] as const,
     )
-    for (const [url, status] of [['/api/notes/order:17/read', 200] as const, ...needless])
+    for (const [url, status] of [['/api/notes/order%3A17/read', 200] as const, ...others])
       expect([(await app.request(url)).status, (await fastify.inject({ url })).statusCode]).toEqual([status, status])
   })
 

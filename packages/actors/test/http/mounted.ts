@@ -1,13 +1,13 @@
 // A gateway below /api, and what must hold of it wherever it is mounted and whatever stands in front of it.
 import { createSystem, type System } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
-import { anyone, door, gateway } from '@troupe/actors/http'
+import { anyone, door, gateway, type GatewayOptions } from '@troupe/actors/http'
 import { expect, onTestFinished } from 'vitest'
 import { room, said, shop, user } from '../fixtures/doors.ts'
 import { archive } from '../fixtures/uploads.ts'
 import { json } from './open.ts'
 
-export async function createApi() {
+export async function createApi(options: GatewayOptions = {}) {
   const system: System = await createSystem({ threads: 0 })
   onTestFinished(() => system.close())
   const doors = {
@@ -24,7 +24,11 @@ export async function createApi() {
     }),
   }
   // each caller is called by its address
-  const api = gateway(system, doors, { base: '/api', identify: (_, { address }) => user({ name: address ?? '' }) })
+  const api = gateway(system, doors, {
+    base: '/api',
+    identify: (_, { address }) => user({ name: address ?? '' }),
+    ...options,
+  })
   return { system, api }
 }
 export type MountedApi = Awaited<ReturnType<typeof createApi>>['api']

@@ -48,7 +48,7 @@ async function startNginx(upstream: string): Promise<string> {
 
 test('calls, files, feeds and WebSockets work behind nginx, and the caller keeps its address', async ({ skip }) => {
   skip(!hasNginx, 'nginx is not installed: apt-get install nginx-light')
-  const { api } = await createApi()
+  const { api } = await createApi({ proxies: 1 })
   const server = await serve(api, 0, '127.0.0.1')
   onTestFinished(() => server.close())
   const url = `${await startNginx(server.url)}/api`

@@ -17,7 +17,9 @@ async function open() {
   })
   const post = async (path: string, body: NonNullable<RequestInit['body']>, headers: Record<string, string> = {}) => {
     const init = { method: 'POST', body, headers, duplex: 'half' } as const
-    const response = await api.fetch(new Request(`http://localhost/it/${path}`, init))
+    const response = await api.fetch(new Request(`http://localhost/it/${path}`, init), {
+      remoteAddr: { hostname: '192.0.2.1' },
+    })
     const reply = response.body === null ? undefined : ((await response.json()) as { code?: string })
     return [response.status, reply?.code ?? reply]
   }

@@ -49,7 +49,7 @@ export class DeferredReply {
     const known =
       error instanceof TroupeError
         ? error
-        : new Refusal('rejected', undefined, { message: error.message, cause: error })
+        : new Refusal('rejected', { wrapsError: true }, { message: error.message, cause: error })
     reply(this.#owner, this.#core, DeferredReply.parts(this), { error: this.#copyForAsker(known) })
     this.#owner?.gaveReply(this.#thread, this.#number)
   }

@@ -54,6 +54,18 @@ export function expectRefusals(classes: readonly DeclaredClass[] = []): void {
   for (const declared of classes) if (!prototypes.has(declared.code)) expected.set(declared.code, declared)
 }
 
+/** The codes of Troupe's own refusals whose text quotes an error, or names nodes or other actors. */
+const INTERNAL_CODES = new Set([
+  ...['no-quorum', 'not-begun', 'group-refused', 'updating'],
+  ...['step-failed', 'unhandled', 'lock-cycle', 'lock-reentered'],
+])
+/**
+ * True for a refusal whose text and data must stay on the server, as the application has not written them. `rejected` is
+ * also a code of applications, so the one that wraps an error is told by its cause, or in a store by its data.
+ */
+export const isInternalRefusal = ({ code, data, cause }: { code: string; data?: unknown; cause?: unknown }): boolean =>
+  INTERNAL_CODES.has(code) || (code === 'rejected' && (cause !== undefined || 'wrapsError' in Object(data)))
+
 /** Returns the Refusal for an instance of a declared class, and any other value as it is. */
 export function toRefusal<T>(error: T): T | Refusal {
   if (codes.size + expected.size === 0 || !(error instanceof Error) || error instanceof TroupeError) return error

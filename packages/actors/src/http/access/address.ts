@@ -1,6 +1,7 @@
 // The address of a caller, also behind proxies.
 //
-// Invariant: a header counts only if a trusted proxy has sent the request, because any caller can write one.
+// Invariant: any caller can write a forwarding header. So without the option `proxies`, one decides nothing but how the
+// limits count, and only if it comes from a private address.
 import { BlockList, isIP } from 'node:net'
 import type { Incoming } from '../incoming.ts'
 
@@ -24,7 +25,7 @@ const isPrivate = (address: string): boolean => PRIVATE.check(address, address.i
  */
 export function callerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
   const peer = incoming.address?.replace(IPV4_MAPPED, '')
-  if (proxies === 0 || (proxies === undefined && peer !== undefined && !isPrivate(peer))) return peer
+  if (proxies === 0 || (proxies === undefined && !mayBeProxy(peer))) return peer
   const hops = reportedHops(incoming)
   if (hops === undefined) return peer
   if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
@@ -32,6 +33,13 @@ export function callerAddress(incoming: Incoming, proxies: number | undefined): 
   const last = hops.findLastIndex(hop => hop === undefined || !isPrivate(hop))
   return hops[last] ?? hops[last + 1] ?? peer
 }
+
+/** Like `callerAddress`, but undefined if that would rest on the guess that the peer is a proxy. */
+export function certainAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
+  const isGuessed = proxies === undefined && mayBeProxy(incoming.address) && reportedHops(incoming) !== undefined
+  return isGuessed ? undefined : callerAddress(incoming, proxies ?? 0)
+}
+const mayBeProxy = (peer: string | undefined): boolean => peer === undefined || isPrivate(peer)
 
 /** The addresses that proxies report, the caller's first. An entry that is no address is undefined. */
 function reportedHops(incoming: Incoming): readonly (string | undefined)[] | undefined {

@@ -1,5 +1,6 @@
 // The only path to a door. Requests, event streams, WebSockets and NATS all pass these steps, in this order:
-// checkOrigin (once per connection), identify (authentication), and admit (routing, authorization and limits).
+// checkOrigin (once per connection), identify (authentication), and admit (routing, `allow` and limits). The
+// application's middleware comes before them (middleware.ts), and the actor's `enter` after them (enter.ts).
 //
 // Invariants:
 // - Only `admit` creates an AuthorizedRequest, and it accepts only a caller from `identify`. So no step can be skipped.
@@ -10,8 +11,9 @@ import type { Identity } from '../../api/identity.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { ActorQuota } from './actor-quota.ts'
-import { callerAddress, networkOf } from './address.ts'
+import { callerAddress, certainAddress, networkOf } from './address.ts'
 import { Dismissals, dismissed, DismissalWatch } from './dismissals.ts'
+import { isRandomKey } from '../calls/idempotency.ts'
 import type { OpenDoor } from '../door.ts'
 import { resolveRoute, IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
 import type { GatewayOptions } from '../gateway-options.ts'
@@ -19,6 +21,7 @@ import type { Incoming } from '../incoming.ts'
 import type { Limiter } from './limits.ts'
 import { refusalOf } from './middleware.ts'
 import { checkOrigin } from './origins.ts'
+import { isOutage } from './outage.ts'
 import { closingDown, Denied, notFound, notRun } from '../problem.ts'
 import { keyOf } from '../values.ts'
 
@@ -67,13 +70,13 @@ export class Admission {
   readonly #origins: ReadonlySet<string>
   readonly #limiter: Limiter
   readonly #quota: ActorQuota
-  readonly #onIdentifyError: (error: unknown) => void
+  readonly #warn: (text: string, error?: unknown) => void
 
   constructor(
     doors: ReadonlyMap<string, OpenDoor>,
     options: GatewayOptions,
     limiter: Limiter,
-    onIdentifyError: (error: unknown) => void,
+    warn: (text: string, error?: unknown) => void,
   ) {
     this.#doors = doors
     this.#options = options
@@ -81,7 +84,7 @@ export class Admission {
     this.#origins = new Set(options.origins)
     this.#limiter = limiter
     this.#quota = new ActorQuota(limiter.limits.actors)
-    this.#onIdentifyError = onIdentifyError
+    this.#warn = warn
   }
 
   /** Returns the path relative to the base, still percent-encoded, and the query. Throws Denied. */
@@ -119,8 +122,9 @@ export class Admission {
       // the application may return one Response for all callers, and a body can be read only once
       if (who instanceof Response) who = who.clone()
     } catch (error) {
-      this.#onIdentifyError(error)
-      throw new Denied(401, 'unauthorized', 'the server could not find out who calls', { retryAfter: 1 })
+      this.#warn('identify has thrown an error, so a caller was refused', error)
+      const [status, code] = isOutage(error) ? [503, 'service-unavailable'] : [401, 'unauthorized']
+      throw new Denied(status, code, 'the server could not find out who calls', { retryAfter: 1 })
     }
     if (who instanceof Response) throw new IdentifyRefusal(who)
     const caller = new IdentifiedCaller(who ?? undefined, dismissals)
@@ -143,6 +147,7 @@ export class Admission {
       const { name, door, key, handler, event, ref } = resolveRoute(this.#doors, path, who)
       const limitKey = caller.json ?? this.#networkOf(incoming)
       this.#limiter.countCall(limitKey, key)
+      if (who === undefined && handler?.isRead === false) this.#checkKeyOfAnonymous(incoming)
       if (key !== undefined && ref instanceof RoutedRef && !this.#quota.knows(ref)) {
         if (limitKey === undefined && incoming.isLocal !== true) this.#limiter.newKeyOfUnknownCaller(key)
         await this.#quota.admit(ref)
@@ -165,6 +170,13 @@ export class Admission {
     }
   }
 
+  /** Anonymous callers without an address would share a guessable Idempotency-Key, and so get each other's replies. */
+  #checkKeyOfAnonymous(incoming: Incoming): void {
+    const key = incoming.header('idempotency-key')
+    if (!key || incoming.isLocal === true || isRandomKey(key) || this.#certainAddressOf(incoming) !== undefined) return
+    throw new Denied(400, 'bad-request', 'other callers could guess this Idempotency-Key: use a random UUID, or log in')
+  }
+
   /**
    * Returns whether `identify` still finds the caller of an admitted request, and the door still allows it. Synchronous
    * if `identify` is. Throws or rejects if either throws, and with Denied if `identify` returns a Response.
@@ -179,7 +191,7 @@ export class Admission {
   }
   #callIdentify(incoming: Incoming, request: Request): ReturnType<NonNullable<GatewayOptions['identify']>> {
     const identify = this.#options.identify!
-    const address = (): string | undefined => this.addressOf(incoming)
+    const address = (): string | undefined => this.#certainAddressOf(incoming)
     const peer = {
       get address() {
         return address()
@@ -189,6 +201,13 @@ export class Admission {
     return context ? context.runInAsyncScope(identify, undefined, request, peer) : identify(request, peer)
   }
 
+  #certainAddressOf(incoming: Incoming): string | undefined {
+    const address = this.#options.address?.(incoming.request()) ?? certainAddress(incoming, this.#options.proxies)
+    if (address === undefined && this.addressOf(incoming) !== undefined)
+      this.#warn("a forwarded address is not trusted. Say how many proxies you have: the gateway's option 'proxies'")
+    return address
+  }
+  /** Returns the address by which the limits count a caller. */
   addressOf(incoming: Incoming): string | undefined {
     return this.#options.address?.(incoming.request()) ?? callerAddress(incoming, this.#options.proxies)
   }

@@ -8,8 +8,6 @@ import { decodeSegment } from './access-control.ts'
 
 /** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. */
 export const UNUSUAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))/
-/** Matches the escape of a letter, a digit or one of `-._~`, which no ordinary caller writes. */
-export const NEEDLESS_ESCAPE = /%(?:2[DE]|3\d|[46][1-9A-F]|[57][\dA]|5F|7E)/i
 /** An escaped slash in a key that is not beside `.` or `..`, which a URL would resolve. */
 const HARMLESS_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
 /** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */

@@ -85,7 +85,7 @@ function checkWithoutHeader(incoming: Incoming): Check | undefined {
   if (ofCarrier !== undefined && incoming instanceof NodeIncoming) return ofCarrier
   // the request of a server shows by itself whether it is a copy, even if a queue resumes it in another's context
   const check = (carrier?.socket as { server?: unknown } | undefined)?.server ? ofCarrier : currentCheck.getStore()
-  if (check === undefined) return undefined
-  // middleware may make calls of its own while it has a copy, such as to a door with sessions
-  return incoming.isLocal !== true && `${pathOfUrl(incoming.target)}/`.startsWith(check.door) ? check : undefined
+  if (check === undefined || incoming.isLocal === true) return undefined
+  // middleware may read another door while it has a copy, such as one with sessions. A POST may be the copy, redirected
+  return incoming.method === 'POST' || `${pathOfUrl(incoming.target)}/`.startsWith(check.door) ? check : undefined
 }

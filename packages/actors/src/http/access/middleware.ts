@@ -9,9 +9,8 @@
 // - `identify` sees the headers and the async context as the middleware has left them, and no token that the
 //   middleware has not seen.
 // - The gateway's limits bound the copies of a connection, and a feed leaves nothing here once it is checked.
-// - What comes from the network, and cannot be checked, is refused or redirected.
+// - Another spelling that cannot be checked is redirected. Feeds from the network that cannot be checked are refused.
 import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'
-import { Socket } from 'node:net'
 import { within } from '../../runtime/offload/time-limit.ts'
 import type { HttpAnswer } from '../answer.ts'
 import { type Incoming, WebIncoming } from '../incoming.ts'
@@ -20,7 +19,6 @@ import { copiesToHandler, copiesToServer, originalHeadersOf, type SendCopy } fro
 import {
   canonicalPath,
   mountPathOf,
-  NEEDLESS_ESCAPE,
   pathOfUrl,
   queryOfUrl,
   segmentsOf,
@@ -115,20 +113,15 @@ export class MiddlewareChecks {
     const canonical = canonicalPath(path)
     const route = this.#routeOf(incoming, path)
     if (route === 'own') return undefined
-    if (route === 'unknown') {
-      // a test may leave a key unescaped. Other spellings are redirected, as serverless adapters make up their requests too
-      const url = urlOf(incoming)
-      const door = `${mountPathOf(url, path, this.#deps.base)}/${canonical.split('/', 1)[0]!}/`
-      const isOrdinary = url.startsWith(door) && !NEEDLESS_ESCAPE.test(path)
-      if (isOrdinary && (isInjected(incoming) || !isFromNetwork(incoming))) return undefined
-    } else {
+    if (route !== 'unknown') {
       const passed = await within(RESPELLED_TIMEOUT_MS, this.#pass(route, { method: incoming.method, path: canonical }))
       if (passed !== undefined) return void (incoming.passed = passed.incoming)
       this.#warnOfSilence()
     }
     // the location is relative, as the framework may have stripped a prefix
     const location = `./${'../'.repeat(path.split('/').length - 1)}${canonical}${query ? `?${query}` : ''}`
-    return { status: 308, headers: { location } }
+    const body = `write this path as ${canonical}, with its key as encodeURIComponent gives it\n`
+    return { status: 308, headers: { location, 'content-type': 'text/plain' }, body }
   }
 
   /** Passes the upgrade of a WebSocket at `path`, and returns the check for its messages. Rejects with Denied. */
@@ -288,8 +281,6 @@ function isFromOtherRoute(url: string, path: string): boolean {
   const named = segmentsOf(url)
   return !door.includes('%') && !segmentsOf(`${door}/${rest.at(-1) ?? door}`).every(part => named.includes(part))
 }
-/** True for an imitation of a request of node:http, such as that of `fastify.inject`. */
-const isInjected = ({ carrier }: Incoming): boolean => carrier !== undefined && !(carrier.socket instanceof Socket)
 /** False for a Request that the program has made itself, as a test does. */
 function isFromNetwork(incoming: Incoming): boolean {
   const { headers } = incoming.request()

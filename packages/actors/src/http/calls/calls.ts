@@ -1,6 +1,7 @@
 // Runs an admitted call: reads its body, asks or tells the actor, and deduplicates by Idempotency-Key.
 //
 // Invariants:
+// - Nothing runs, and no answer is replayed, before the door's `enter` has admitted the caller.
 // - A call counts as waiting from its start to its response.
 // - A streamed upload is abandoned when its call fails.
 // - A call whose body is incomplete leaves no answer for its retries, and is never confirmed as a tell.
@@ -17,6 +18,7 @@ import { type CallInput, readInput } from './arguments.ts'
 import { answerOf, askInSession, reencode, requestedTimeoutOf } from './call.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type CallerTest, dismissed } from '../access/dismissals.ts'
+import { enter } from '../access/enter.ts'
 import { protocolOf } from '../door.ts'
 import { asDenied, type CallOutcome, Idempotency, isRandomKey } from './idempotency.ts'
 import type { Incoming } from '../incoming.ts'
@@ -39,6 +41,9 @@ const MAX_SESSION_LENGTH = 4_096
 const DEFAULT_WAIT_MS = 5_000
 const MAX_WAIT_MS = 30_000
 const UPLOAD_WAIT_MS = 600_000
+
+/** The input of a call that has passed `enter`. The time that this took counts against the call's timeout. */
+type EnteredInput = CallInput & { readonly enterMs?: number }
 
 export class Calls {
   readonly #system: System
@@ -76,8 +81,16 @@ export class Calls {
     this.#rechecked.dismiss(test)
   }
 
-  #read(incoming: Incoming, { query, handler }: AuthorizedRequest, needsDigest: boolean): Promise<CallInput> {
-    return readInput(incoming, query, handler!.schemas, this.#limiter.limits.body, needsDigest)
+  #read(incoming: Incoming, request: AuthorizedRequest, needsDigest: boolean): Promise<EnteredInput> {
+    const { door, query, handler } = request
+    const reading = readInput(incoming, query, handler!.schemas, this.#limiter.limits.body, needsDigest)
+    return door.enter === undefined ? reading : reading.then(input => this.#enter(incoming, request, input))
+  }
+  async #enter(incoming: Incoming, request: AuthorizedRequest, input: CallInput): Promise<EnteredInput> {
+    const deadline = requestedTimeoutOf(incoming, DEFAULT_WAIT_MS, MAX_WAIT_MS)
+    const startedAt = this.#core.platform.now()
+    await enter(request, { deadline, session: incoming.header(SESSION_HEADER) }).finally(this.#limiter.countWaiting())
+    return Object.assign(input, { enterMs: this.#core.platform.now() - startedAt })
   }
 
   async #once(incoming: Incoming, request: AuthorizedRequest, key: string): Promise<HttpAnswer> {
@@ -121,13 +134,14 @@ export class Calls {
     return await this.#idempotency.once({ id, input, isTell, isRepeat: reportedAge !== undefined, isSafe, run, adapt })
   }
 
-  async #call(incoming: Incoming, request: AuthorizedRequest, input: CallInput, key?: CallKey): Promise<HttpAnswer> {
+  async #call(incoming: Incoming, request: AuthorizedRequest, input: EnteredInput, key?: CallKey): Promise<HttpAnswer> {
     const { ref, handler, who, query } = request
     const args = await input.arguments(this.#system)
     const { upload } = input
     const trace = (name: string): string | undefined => incoming.header(name)
     const maxWait = Math.max(handler!.deadlineMs ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
-    const deadline = requestedTimeoutOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
+    const timeout = requestedTimeoutOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
+    const deadline = Math.max(1, timeout - (input.enterMs ?? 0))
     const isBusy = this.#core.limits.shedding !== false && this.#limiter.waiting >= MIN_WAITING_CALLS
     // Only a read is useless without its reply. A write may come from a page that closes, or be repeated with its key.
     if (handler!.isRead && isBusy && incoming.hasHungUp) {

@@ -11,6 +11,7 @@ import { TroupeError } from '../../core/errors.ts'
 import type { Admission } from '../access/admission.ts'
 import type { CallerTest } from '../access/dismissals.ts'
 import type { MiddlewareChecks } from '../access/middleware.ts'
+import { isOutage } from '../access/outage.ts'
 import type { Incoming } from '../incoming.ts'
 import { Denied } from '../problem.ts'
 import type { RunningCall } from './running-call.ts'
@@ -60,7 +61,7 @@ export class RecheckedCalls {
       if (passes !== false && (await passes) && (await this.#passesMiddleware(call, incoming))) return
     } catch (error) {
       // the middleware, `identify` and a door's rules may all refuse by throwing
-      if (error instanceof Denied && error.retryAfter !== undefined) {
+      if (error instanceof Denied ? error.retryAfter !== undefined : isOutage(error)) {
         await sleep(retryMs, undefined, { ref: false })
         return this.#waiting.has(call) ? await this.#check(call, incoming, 2 * retryMs) : undefined
       }

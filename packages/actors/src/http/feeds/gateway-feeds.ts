@@ -12,6 +12,7 @@ import type { ResumePoint } from '../../core/feeds/history.ts'
 import { askHandler } from '../calls/call.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import type { CallerTest } from '../access/dismissals.ts'
+import { enter } from '../access/enter.ts'
 import { FollowedActor } from './followed-actor.ts'
 import type { Incoming } from '../incoming.ts'
 import type { Limiter } from '../access/limits.ts'
@@ -155,7 +156,7 @@ export class GatewayFeeds {
       if (!isStopped && who !== undefined) {
         cleanups.push(actor.pages.add(sink.line ?? sink, who, () => send({ event: 'again', data: '0' })))
         // the actor evicted subscribers while this one was not yet registered, so repeat its admission check (`enter`)
-        if (actor.dismissals !== dismissals) await enter(actor, request)
+        if (actor.dismissals !== dismissals) await enter(request, { ref: actor.refFor(ref) })
       }
       if (!isStopped) cleanups.push(start!(send))
       if (event !== undefined) onInterrupt = () => actor.expectResume()
@@ -178,7 +179,7 @@ export class GatewayFeeds {
     args: readonly unknown[],
   ): Promise<StartFeed> {
     const { ref, who, handler, event } = request
-    await enter(actor, request)
+    await enter(request, { ref: actor.refFor(ref) })
     if (event !== undefined) {
       const after = startPositionOf(request, incoming)
       return send => actor.events(event, after, send)
@@ -219,14 +220,6 @@ export class GatewayFeeds {
   }
 }
 
-async function enter(
-  actor: FollowedActor,
-  { door: { enter: name }, ref, who: caller }: AuthorizedRequest,
-): Promise<void> {
-  if (name === undefined) return
-  const handler = { name, isRead: false, schemas: [], gives: undefined, deadlineMs: undefined, isCancellable: false }
-  await askHandler(actor.refFor(ref), handler, [], { caller })
-}
 function startPositionOf({ query }: AuthorizedRequest, incoming: Incoming): ResumePoint {
   const last = incoming.header('last-event-id')
   if (last !== undefined && last !== '') return last

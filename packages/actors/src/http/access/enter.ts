@@ -1,0 +1,39 @@
+// The last step of admission: the actor's own verdict on a caller, by the handler that its door names as `enter`.
+//
+// Invariants:
+// - No verdict is kept. So whatever starts after the actor has removed a member is refused, at every gateway.
+// - It is asked as late as possible: after a call's body has arrived, and once a feed would hear of a dismissal.
+import type { ActorRef } from '../../core/actors/ref.ts'
+import { askInSession } from '../calls/call.ts'
+import { discardReply } from '../calls/streamed-reply.ts'
+import { Denied, notRun } from '../problem.ts'
+import type { AuthorizedRequest } from './access-control.ts'
+
+interface EnterOptions {
+  /** The actor's ref, if a certain copy of it must decide. */
+  readonly ref?: ActorRef
+  readonly deadline?: number
+  /** The caller's session token, so that an available actor knows of a `join` that the caller has seen. */
+  readonly session?: string | undefined
+}
+
+/** Resolves if the door has no `enter`, or that handler admits the caller. Otherwise the request has not run. */
+export async function enter(request: AuthorizedRequest, options: EnterOptions = {}): Promise<void> {
+  const { door, who: caller } = request
+  if (door.enter === undefined) return
+  const { ref = request.ref, deadline, session } = options
+  const limits = deadline === undefined ? { caller } : { caller, deadline }
+  const handler = {
+    name: door.enter,
+    isRead: false,
+    schemas: [],
+    gives: undefined,
+    deadlineMs: undefined,
+    isCancellable: false,
+  }
+  const { reply } = await askInSession(ref, handler, [], limits, { before: session, key: undefined }).catch(error => {
+    throw notRun(error)
+  })
+  discardReply(reply)
+  if (reply === false) throw new Denied(403, 'forbidden', 'this is not for you')
+}
