@@ -411,7 +411,6 @@ describe('ctx.stop()', () => {
     simulate(22, async sim => {
       const ref = await HOSTS[host]!(sim)
       tellBacklog(ref, upTo(40))
-      await sim.sleep(50) // the stop of an available key overtakes the tells that its host has not passed on
       const stopped = ref.stop()
       tellBacklog(ref, upTo(59).slice(40))
       await stopped

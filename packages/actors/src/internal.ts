@@ -29,6 +29,8 @@ export {
   adoptTimers,
   type FollowerWire,
   followersToShare,
+  releaseListeners,
+  reportMissedEvents,
   takeTimers,
   type TimerData,
 } from './hosting/keys/key-handover.ts'

@@ -59,7 +59,7 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
   const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
   if (cell === undefined || displaced.has(cell)) return false
   // The key's events arise on the other node now, and those for its subscriptions arrive there.
-  if (cell.turn === undefined && !cell.mailbox?.count) cell.extra?.feed?.redirectActors()
+  if (cell.turn === undefined && !cell.mailbox?.count) cell.extra?.feed?.redirect('actors')
   if (cell.extra?.subscriptions?.size) warnOfDropped(cell, IS_DISPLACED, 'subscription')
   for (const subscription of cell.extra?.subscriptions?.values() ?? []) subscription.isAwaited = false
   if (!hasOnlyStartedWork(cell)) return false

@@ -16,6 +16,8 @@ import {
   keyGate,
   type LastingScope,
   refreshLiveAnswers,
+  releaseListeners,
+  reportMissedEvents,
   setServedElsewhere,
   stopIfIdle,
   stopIfRenewable,
@@ -34,7 +36,8 @@ interface KeyActor {
   readonly ref: UntypedRef
   /** When the actor last received a message or was found working, in ms by `clock`. */
   usedAt: number
-  readonly spawnedAt: number
+  /** When the actor was spawned, or last found not to serve its key, and the number of its latest event then. */
+  servesSince: { readonly at: number; readonly event: number }
   /** True if a message has come since the last `endDisplaced`. */
   wasCalled: boolean
   /** The messages held for the key's next actor while this one stops. */
@@ -49,8 +52,8 @@ interface KeyActor {
  */
 const MAX_HELD = 1_024
 /**
- * Calls can reach a key's new copy just before its followers do. So those get the past events of an actor that is
- * younger than this. An older one has emitted them when it last served the key.
+ * Calls can reach a key's new copy just before its followers do. So those get the events of an actor that has served
+ * its key for less than this.
  */
 const REPLAY_AGE_MS = 3_000
 /** How long the followers from another copy wait for the key's actor. By then they have subscribed here themselves. */
@@ -79,13 +82,20 @@ export class KeyActors {
 
   /** Forwards the message that the host is handling to the key's actor. */
   forward(ctx: Context, key: string, method: string, args: readonly unknown[]): void {
-    const gate = keyGate(ctx, this.#settings.group)
-    if (gate.trySpill(ctx, key) || (!this.#actors.has(key) && key !== '' && gate.parks(ctx, key))) return
+    if (this.tryPark(ctx, key)) return
     const actor = this.#at(key)
     if (this.#acceptsMessages(actor)) return ctx.forward(actor.ref, method, ...args)
-    if ((actor.held?.length ?? 0) >= MAX_HELD) return gate.hold(ctx, key)
     const send = holdMessage(ctx)
     this.#heldFor(actor).push(ref => send(ref, method, args))
+  }
+  /** Returns true if the message that the host is handling must wait at the gate. It then gets a second turn. */
+  tryPark(ctx: Context, key: string): boolean {
+    const [gate, actor] = [keyGate(ctx, this.#settings.group), this.#actors.get(key)]
+    if (gate.trySpill(ctx, key)) return true
+    if (actor === undefined) return key !== '' && gate.parks(ctx, key)
+    if ((actor.held?.length ?? 0) < MAX_HELD) return false
+    gate.hold(ctx, key)
+    return true
   }
   /** Calls `deliver` with the key's actor, behind the messages that are held for it. */
   send(key: string, deliver: Delivery): void {
@@ -124,7 +134,8 @@ export class KeyActors {
       as,
       pinned: true,
     }) as unknown as UntypedRef
-    const actor: KeyActor = { ref, usedAt: clock(ctx), spawnedAt: clock(ctx), wasCalled: true, held: undefined }
+    const servesSince = { at: clock(ctx), event: 0 }
+    const actor: KeyActor = { ref, usedAt: clock(ctx), servesSince, wasCalled: true, held: undefined }
     this.#actors.set(key, actor)
     const inherited = this.#inherited.get(key)
     if (this.#inherited.delete(key)) this.inheritFollowers(key, inherited!.followers)
@@ -164,7 +175,8 @@ export class KeyActors {
   /** Takes over the actors that have moved with the host, which still watches them. */
   adopt(refs: ReadonlyMap<string, UntypedRef>): void {
     for (const [key, ref] of refs) {
-      this.#actors.set(key, { ref, usedAt: clock(this.#scope), spawnedAt: -Infinity, wasCalled: true, held: undefined })
+      const servesSince = { at: -Infinity, event: 0 }
+      this.#actors.set(key, { ref, usedAt: clock(this.#scope), servesSince, wasCalled: true, held: undefined })
       this.#count(key, 1)
       // An actor that started as the host left is still on the old thread. Its key's messages are held until it ends.
       if (isEnding(this.#scope, ref)) void ref.stop({ drain: true }).catch(() => {})
@@ -184,28 +196,37 @@ export class KeyActors {
     }
   }
   /** Notifies the followers of a shard's keys, or of all, that another node may have emitted events for them. */
-  reportMissed(shard?: number): void {
+  reportMissed(shard?: number, isHandover = false): void {
     for (const [key, { ref }] of this.#actors)
       if (shard === undefined || slotOf(key, this.#settings.shards) === shard)
-        refreshLiveAnswers(this.#scope, ref, true)
+        reportMissedEvents(this.#scope, ref, isHandover)
   }
 
   /** Yields the followers of each key that `heirOf` gives another host for, unless that host has been told of them. */
   *followersToShare<Host extends { readonly id: string }>(
     heirOf: (shard: number) => Host | undefined,
+    withListeners: (shard: number) => boolean,
   ): Iterable<[Host, key: string, FollowerWire[]]> {
     for (const [key, { ref }] of this.#actors) {
-      const heir = heirOf(slotOf(key, this.#settings.shards))
-      const followers = heir === undefined ? [] : followersToShare(this.#scope, ref, heir.id)
+      const shard = slotOf(key, this.#settings.shards)
+      const heir = heirOf(shard)
+      const followers = heir === undefined ? [] : followersToShare(this.#scope, ref, heir.id, withListeners(shard))
       if (followers.length > 0) yield [heir!, key, followers]
     }
   }
   inheritFollowers(key: string, followers: readonly FollowerWire[]): void {
     const [actor, now] = [this.#actors.get(key), clock(this.#scope)]
-    if (actor !== undefined && this.#acceptsMessages(actor))
-      admitFollowers(this.#scope, actor.ref, followers, now - actor.spawnedAt < REPLAY_AGE_MS)
-    else
+    if (actor !== undefined && this.#acceptsMessages(actor)) {
+      const { at, event } = actor.servesSince
+      admitFollowers(this.#scope, actor.ref, followers, now - at < REPLAY_AGE_MS ? event : undefined)
+    } else
       this.#inherited.set(key, { followers: [...(this.#inherited.get(key)?.followers ?? []), ...followers], at: now })
+  }
+  /** Sends the pages and programs that follow the keys of these shards to the nodes that serve them now. */
+  releaseListeners(hasHandedOver: (shard: number) => boolean): void {
+    for (const [key, actor] of this.#actors)
+      if (hasHandedOver(slotOf(key, this.#settings.shards)))
+        actor.servesSince = { at: clock(this.#scope), event: releaseListeners(this.#scope, actor.ref) }
   }
 
   /** Cancels and yields the timers that calls have set for the keys of these shards. */

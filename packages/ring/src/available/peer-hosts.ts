@@ -106,9 +106,6 @@ export class PeerHosts {
     const absent = members.filter(name => !isReachable(name))
     return { nodes, owners, resigning, absent, isWhole: absent.length === 0 }
   }
-  get reachable(): string[] {
-    return [...this.#peers.keys()].filter(name => this.at(name) !== undefined)
-  }
   isLeaving(name: string): boolean {
     return this.#sites.get(name)?.state === 'leaving'
   }

@@ -310,9 +310,13 @@ export class ReplicaGroup implements ReplicaActorHost {
   #sourceOf(shard: number): string | undefined {
     const replica = this.#replicas.get(shard)
     if (replica !== undefined && !this.#firstCatchUp.has(shard)) return undefined
+    // Among equals, the first on the preference list has served the shard, and has its followers.
+    const { nodes, resigning = [] } = this.#peers.reach(shard)
     return furthestAhead(
       replica?.seen ?? new Map(),
-      this.#peers.reachable.map(name => [name, this.#peers.reportOf(name, shard)]),
+      [...resigning, ...nodes]
+        .filter(name => name !== this.node)
+        .map(name => [name, this.#peers.reportOf(name, shard)]),
     )
   }
   #ensureReplica(shard: number, snapshot?: Snapshot): Replica<object> {
@@ -467,6 +471,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     if (!this.isPaused) {
       this.actors.endIdle(shard => this.router.isServedElsewhere(shard))
       this.router.shareFollowers()
+      this.router.handOverListeners()
       this.router.handOverTimers()
       this.router.handOverGoroutines()
       this.router.reportServed()

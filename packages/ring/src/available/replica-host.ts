@@ -19,6 +19,7 @@ import { DECOMMISSION, type HostRef, type NodeAgent, REPORT } from './maintenanc
 import type { Owner } from './owners.ts'
 import type { HostCalls } from './peer-hosts.ts'
 import { ReplicaGroup, type GroupContext, type MovedGroup } from './replica-group.ts'
+import { STOP } from './router.ts'
 import { type AvailableSettings, describeDifference, HOST } from './settings.ts'
 
 interface Init {
@@ -87,7 +88,7 @@ export const replicaHost = behavior(import.meta, {
     },
     route: (ctx, key: string, method: string, ...args: unknown[]) => route(ctx, 0, key, method, args),
     run: (ctx, hops: number, key: string, method: string, ...args: unknown[]) => route(ctx, hops, key, method, args),
-    stopKey: (ctx, key: string, drain: boolean) => ctx.state.group!.actors.stop(key, drain),
+    stopKey: (ctx, key: string, drain: boolean) => route(ctx, 0, key, STOP, [drain]),
     /**
      * Receives the handshake of another node's host. `hearsAll` is true if that host accepts the status of all shards
      * in one summary message.
@@ -121,7 +122,6 @@ export const replicaHost = behavior(import.meta, {
   },
   options: {
     opened: { interleave: true, deadline: Infinity },
-    stopKey: { interleave: true, deadline: Infinity },
     meet: { interleave: true },
     inherit: { interleave: true },
     leave: { interleave: true, deadline: Infinity },

@@ -7,7 +7,8 @@
 //   see an older state when a node comes back.
 // - Events are not replicated. A node that has run calls tells the next one that serves their shard, whose pages and
 //   programs may have missed events.
-// - Actors that follow a key are named to its preferred owner before calls go there, and hear both copies for a while.
+// - A key's followers are named to its preferred owner before calls go there, and hear both copies for a while.
+// - A stop takes the way of the calls, so it overtakes none of its sender's messages.
 import {
   ActorStopped,
   after,
@@ -21,6 +22,7 @@ import {
 } from '@troupe/actors'
 import { detached, readCall, remainingTime, slotOf, rulesOf, sites } from '@troupe/actors/hosting'
 import { clock, FLUSH, type FollowerWire, type LastingScope, supports, type TimerData } from '@troupe/actors/internal'
+import { deferReply } from '../sharding/deferred-reply.ts'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { copyOf, covers, type VersionVector } from '../mergeable/version-vector.ts'
@@ -31,6 +33,7 @@ import type { AvailableSettings } from './settings.ts'
 /** The call by which a replica host forwards a message to the host on another node. */
 export interface RoutedCalls {
   run(hops: number, key: string, method: string, ...args: unknown[]): unknown
+  stopKey(key: string, drain: boolean): void
 }
 /** The router's view of the replica host on its node: settings, local replicas, and the hosts on other nodes. */
 export interface RouterHost {
@@ -80,14 +83,16 @@ interface Call {
  * owner.
  */
 const MAX_HOPS = 2
-/** The hop count of a message that a new owner has passed to the node with its data, which must handle it. */
+/** The hop count of a message that a new owner has passed to the node with its data, which passes it on once at most. */
 const TO_SOURCE = MAX_HOPS + 1
 /** The method by which a node reports that it has run calls for the key's shard. */
 const SERVED = '~served'
-/** The method by which a node names the actors that follow a key. */
+/** The method by which a node names the followers of a key. */
 const FOLLOWERS = '~followers'
 /** The method by which a node passes a key's timers on. It is routed like a call. */
 const TIMERS = '~timers'
+/** The method that stops a key's actors. It is routed like a call. */
+export const STOP = '~stop'
 /** How the id of an actor that follows for gateways begins. Its reads go where its subscriptions go. */
 const LISTENER = '~listener#'
 /** How often a router that its host has left behind checks the nodes of its remaining calls. */
@@ -107,6 +112,12 @@ export class Router {
   readonly #calls = new Set<Call>()
   /** The shards for which this node has run calls that are not readonly, or was told of some, each with one of its keys. */
   readonly #served = new Map<number, string>()
+  /**
+   * The shards that this node has taken while it reached all nodes, so that their followers hear all events here. One
+   * that goes to another node stays until a heartbeat has passed without a call, which the value records.
+   */
+  readonly #soleServer = new Map<number, 'called' | 'quiet'>()
+  #reachesAll = false
 
   constructor(scope: LastingScope, host: RouterHost, inner: AnyBehavior, actors: KeyActors) {
     this.#scope = scope
@@ -137,19 +148,29 @@ export class Router {
   }
   /** Updates the routes and retries calls, after nodes have joined, left or become unreachable. */
   changed(): void {
+    this.#reachesAll = sites(this.#scope).every(({ state }) => state !== 'suspect')
     for (let shard = 0; shard < this.#host.settings.shards; shard++) this.#choose(shard)
     for (const call of this.#calls)
       if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#retry(call)
     this.shareFollowers()
     this.reportServed()
   }
-  /** Tells the nodes that serve this node's keys, or are about to, which actors follow them. */
+  /** Tells the nodes that serve this node's keys, or are about to, who follows them. */
   shareFollowers(): void {
     const hosts = this.#heirs()
     if (hosts.size === 0) return
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#preferred(shard))
-    for (const [heir, key, followers] of this.#actors.followersToShare(heirOf))
+    for (const [heir, key, followers] of this.#actors.followersToShare(heirOf, shard => this.#soleServer.has(shard)))
       heir.tell.run(MAX_HOPS, key, FOLLOWERS, followers)
+  }
+  /** Lets pages and programs move on, once no more calls for their keys come here. Called at each heartbeat. */
+  handOverListeners(): void {
+    for (const [shard, activity] of this.#soleServer) {
+      if (this.#routes.get(shard) === this.#host.node) continue
+      if (activity === 'called') this.#soleServer.set(shard, 'quiet')
+      else this.#soleServer.delete(shard)
+    }
+    this.#actors.releaseListeners(shard => !this.#soleServer.has(shard) && this.isServedElsewhere(shard))
   }
   /** Passes the timers that calls have set to the nodes that serve their keys now. */
   handOverTimers(): void {
@@ -175,14 +196,14 @@ export class Router {
       const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
       if (peer === undefined) continue
       this.#served.delete(shard)
-      peer.tell.run(MAX_HOPS, key, SERVED)
+      peer.tell.run(MAX_HOPS, key, SERVED, this.#soleServer.has(shard))
     }
   }
   /** A partition can end link by link, so the sender may not have reached the node that serves. The report is passed on. */
-  #takeReport(key: string): void {
+  #takeReport(key: string, isHandover: boolean): void {
     const shard = slotOf(key, this.#host.settings.shards)
-    this.#actors.reportMissed(shard)
-    this.#served.set(shard, key)
+    this.#actors.reportMissed(shard, isHandover)
+    if (!isHandover) this.#served.set(shard, key)
   }
   /**
    * Called when another node has reported its status for a shard. Redirects the shard's messages to its preferred owner
@@ -234,6 +255,8 @@ export class Router {
     const current = this.#routes.get(shard)
     // a node without a replica cannot tell which owner is behind, but the first owner can
     if (current === first || this.#host.copyOf(shard) === undefined) return this.#setRoute(shard, first)
+    // A host that has just started passes its calls to their source, until it has caught up.
+    if (current === undefined && first === this.#host.node) return this.#setRoute(shard, first)
     // The current node is leaving, so switch now: the next owner itself passes messages on until it has caught up.
     if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current))
       return this.#setRoute(shard, first)
@@ -252,6 +275,7 @@ export class Router {
   #setRoute(shard: number, to: string): string {
     this.#pendingRoutes.delete(shard)
     this.#routes.set(shard, to)
+    if (to === this.#host.node && this.#reachesAll) this.#soleServer.set(shard, 'called')
     return to
   }
   #destinationOf(ctx: Context, key: string, method: string): string {
@@ -265,18 +289,19 @@ export class Router {
   }
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
-    if (method === SERVED) return this.#takeReport(key)
+    if (method === SERVED) return this.#takeReport(key, args[0] === true)
     if (method === FOLLOWERS) return this.#actors.inheritFollowers(key, args[0] as FollowerWire[])
     const handler = method.startsWith('~') ? readCall(method, args).handler : method
-    const owner = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(ctx, key, handler)
+    const owner = hops >= MAX_HOPS ? this.#lastDestination(hops, key) : this.#destinationOf(ctx, key, handler)
     const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
     const to = source ?? owner
     const nextHops = source === undefined ? hops + 1 : TO_SOURCE
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
+    if (method === STOP) return this.#stop(ctx, key, args[0] as boolean, to, nextHops, hops === 0)
     const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
     if (peer === undefined) {
       if (method === TIMERS) return this.#actors.inheritTimers(key, args[0] as TimerData[])
-      if (readonly !== true && !handler.startsWith('~')) this.#served.set(slotOf(key, this.#host.settings.shards), key)
+      if (readonly !== true && !handler.startsWith('~')) this.#noteCall(key)
       return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, args))
     }
     const ms = remainingTime(ctx)
@@ -288,6 +313,40 @@ export class Router {
     this.#calls.add(call)
     this.#askPeer(call, peer, nextHops, ms)
     return reply
+  }
+  /**
+   * Returns this node, unless a new owner has chosen it as the source and another node serves the shard, and so has its
+   * followers. During a leave, that node may lack the data.
+   */
+  #lastDestination(hops: number, key: string): string {
+    const shard = slotOf(key, this.#host.settings.shards)
+    if (hops !== TO_SOURCE || this.#soleServer.has(shard) || !this.#host.copyOf(shard)) return this.#host.node
+    return sites(this.#scope).every(({ state }) => state === 'up') ? this.#choose(shard) : this.#host.node
+  }
+  #noteCall(key: string): void {
+    const shard = slotOf(key, this.#host.settings.shards)
+    this.#served.set(shard, key)
+    if (this.#soleServer.get(shard) === 'quiet') this.#soleServer.set(shard, 'called')
+  }
+  /**
+   * Stops the key's actor here, and passes the stop on to the node `to`. The first host also sends it to all other nodes,
+   * as one that has served the key before may still have some of the sender's messages.
+   */
+  #stop(ctx: Context, key: string, drain: boolean, to: string, hops: number, isFirst: boolean): void | Later<unknown> {
+    if (this.#actors.tryPark(ctx, key)) return
+    const stops = sites(this.#scope).map(async ({ name, self, release }) => {
+      if (self) return await this.#actors.stop(key, drain)
+      const peer = isFirst || name === to ? this.#host.hostAt(name) : undefined
+      if (peer === undefined) return
+      const { ask } = detached(peer).with({ deadline: Infinity })
+      const isRouted = supports(release, 'keyHandover')
+      const stopped = isRouted ? ask.run(name === to ? hops : Infinity, key, STOP, drain) : ask.stopKey(key, drain)
+      await (name === to ? stopped : stopped.catch(() => {})) // an actor whose node has ended is stopped
+    })
+    return deferReply<unknown>(
+      ctx,
+      Promise.all(stops).then(() => {}),
+    )
   }
   #retry(call: Call, to = this.#choose(slotOf(call.key, this.#host.settings.shards))): void {
     const ms = call.until - clock(this.#scope)

@@ -14,14 +14,7 @@ import type { Identity } from '../actors/caller.ts'
 import { GONE, HEARD, STORE } from '../behaviors/built-in.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
-import {
-  type ResumePoint,
-  newGeneration,
-  History,
-  type FeedEvent,
-  MAX_RETAINED_EVENTS,
-  parseEventId,
-} from './history.ts'
+import { type ResumePoint, newGeneration, History, type FeedEvent, parseEventId } from './history.ts'
 import type { ActorFeed, FollowerWire } from '../turns/actor-feed.ts'
 import { announce } from './presence.ts'
 import { watch } from '../supervision/death-watch.ts'
@@ -83,6 +76,8 @@ export interface FeedUpdateWire {
   readonly lost?: true
   /** Set together with `lost` if the publishing actor has stopped. `at` is then the id of its final event. */
   readonly ended?: true
+  /** Set by a copy of an available key that has got this follower from another copy, and lets it miss no event. */
+  readonly inherited?: true
 }
 interface Follower {
   readonly ref: ActorRef
@@ -103,6 +98,8 @@ interface Follower {
   isStale: boolean
   /** For an available key: the other copy that has been told of this follower. */
   sharedWith?: string | undefined
+  /** For a follower that another copy of an available key has named: whether it has subscribed here since. */
+  handover?: 'inherited' | 'subscribed'
 }
 interface PendingChange {
   readonly turn: Turn | undefined
@@ -157,6 +154,8 @@ export function checksumOf(here: ReadonlyMap<number, unknown>): string {
 export class Feed implements ActorFeed {
   readonly #cell: Cell
   readonly history: History
+  /** The number of the latest event when this feed was made. Earlier events are those of another actor of the key. */
+  readonly #firstNumber: number
   readonly #followers = new Map<string, Follower>()
   /** The followers that may have pages: listeners, and a pool's router. */
   readonly #withPages = new Set<Follower>()
@@ -176,6 +175,7 @@ export class Feed implements ActorFeed {
   private constructor(cell: Cell, history: History) {
     this.#cell = cell
     this.history = history
+    this.#firstNumber = history.last
   }
   /** Returns the actor's feed (its recent events and its subscribers), and creates it if there is none. */
   static of(ctx: Pick<Context, 'random'>, cell: Cell): Feed {
@@ -351,17 +351,18 @@ export class Feed implements ActorFeed {
     let follower = this.#followers.get(key)
     const isInStep = follower !== undefined && (checksum === undefined || checksum === checksumOf(follower.here))
     if (!isInStep && begin !== true) return sendUpdate(ref, token, { at: this.history.id, events: [], lost: true })
-    if (follower === undefined) {
-      follower = this.#add(ref, token)
-      if (isListener(ref)) ctx.watch(ref, GONE)
-    }
+    const isInherited = follower?.handover === 'inherited'
+    if (begin === true && isListener(ref) && (follower === undefined || isInherited)) ctx.watch(ref, GONE)
+    follower ??= this.#add(ref, token)
     if (begin === true) {
       follower.sharedWith = undefined
+      follower.handover &&= 'subscribed'
       const staying = new Map(here)
       for (const number of follower.here.keys()) if (!staying.has(number)) this.#leave(follower, number)
     } else if (after !== undefined && armed === true) follower.isStale = !this.#armed.has(follower)
     if (after !== undefined) {
-      const { number, missed } = this.history.since(after)
+      // An inherited follower names a point at the other copy, and has been sent all events of this one.
+      const { number, missed } = this.history.since(isInherited && begin ? this.history.idOf(follower.lastSent) : after)
       Object.assign(follower, { lastSent: number, missed, isNew: true })
     }
     for (const [number, who] of here) this.#join(follower, number, who)
@@ -378,19 +379,27 @@ export class Feed implements ActorFeed {
   admit(ref: ActorRef, token: number): void {
     if (!this.#followers.has(keyOf(ref, token))) this.#add(ref, token).lastSent = this.history.last
   }
-  /** Adds the followers of another copy of the key. With `replays`, the new ones get the retained events. */
-  inherit(followers: readonly FollowerWire[], replays: boolean): void {
-    const { number } = this.history.since(replays ? MAX_RETAINED_EVENTS : 0)
+  /**
+   * Adds the followers of another copy of the key. The new ones get the events after the number `since`, or only future
+   * ones if that is undefined. A listener that would lack some subscribes by itself later, and then notices the gap.
+   */
+  inherit(followers: readonly FollowerWire[], since: number | undefined): void {
+    const { last, kept } = this.history
+    const number = Math.max(since ?? last, last - kept.length)
+    const isComplete = number === since || (since !== undefined && number === this.#firstNumber)
     for (const [ref, token] of followers) {
-      if (this.#followers.has(keyOf(ref, token))) continue
+      if (this.#followers.has(keyOf(ref, token)) || (isListener(ref) && !isComplete)) continue
       const follower = this.#add(ref.bound(this.#cell), token)
+      follower.handover = 'inherited'
       follower.lastSent = number
       this.#due.add(follower)
     }
     if (this.#cell.status === 'running' && this.#unsent.length === 0) this.publish()
   }
-  shareActors(to: string): FollowerWire[] {
-    const untold = [...this.#followers.values()].filter(one => !isListener(one.ref) && one.sharedWith !== to)
+  share(to: string, mayShareListener: (ref: ActorRef) => boolean): FollowerWire[] {
+    const untold = [...this.#followers.values()].filter(
+      ({ ref, sharedWith }) => sharedWith !== to && (!isListener(ref) || mayShareListener(ref)),
+    )
     for (const follower of untold) follower.sharedWith = to
     return untold.map(({ ref, token }) => [ref, token])
   }
@@ -449,6 +458,10 @@ export class Feed implements ActorFeed {
     return this.#withPages.values().some(({ ref }) => isListener(ref))
   }
 
+  get hasUninheritedListeners(): boolean {
+    return this.#withPages.values().some(({ handover }) => handover === undefined)
+  }
+
   subscribersOf(kind: string): Identity[] {
     const all = [...this.#withPages].flatMap(({ here }) => [...here.values()])
     return all.filter(who => who?.['~identity'] === kind) as Identity[]
@@ -475,6 +488,7 @@ export class Feed implements ActorFeed {
         ...(testedUpTo !== undefined && { out, testedUpTo, remaining: follower.here.size }),
         ...(missed && { missed }),
         ...(changed && { changed }),
+        ...(follower.handover === 'inherited' && { inherited: true as const }),
       }
       if (changed && token !== ROUTER_TOKEN) this.#armed.delete(follower)
       Object.assign(follower, { lastSent: last, isNew: false }, clearedFlags())
@@ -502,9 +516,9 @@ export class Feed implements ActorFeed {
       sendUpdate(ref.bound(undefined), token, { at: id, events: this.#eventsAfter(lastSent), lost: true, ended: true })
     for (const followers of [this.#followers, this.#withPages, this.#armed]) followers.clear()
   }
-  redirectActors(): void {
-    for (const [key, { ref, token, lastSent }] of this.#followers) {
-      if (isListener(ref)) continue
+  redirect(kind: 'actors' | 'listeners'): void {
+    for (const [key, { ref, token, lastSent, sharedWith }] of this.#followers) {
+      if (kind === 'actors' ? isListener(ref) : !isListener(ref) || sharedWith === undefined) continue
       this.#drop(key)
       sendUpdate(ref.bound(undefined), token, { at: this.history.id, events: this.#eventsAfter(lastSent), lost: true })
     }

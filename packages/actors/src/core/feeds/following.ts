@@ -5,16 +5,19 @@
 // - Each renewal carries the last received event id, so a lost message, thread or node costs no event that is still
 //   retained. Any gap is reported.
 // - Each renewal also reconciles the present pages, and whether a change notice is awaited.
+// - While an available key passes to another copy, that copy's updates wait until the followed one has sent its last.
 // - An update says so if a dismissal may have passed the pages by, before any event that follows the dismissal.
 import type { ActorRef } from '../actors/ref.ts'
 import type { Identity } from '../actors/caller.ts'
-import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
+import { FOLLOW, HEARD, UNFOLLOW } from '../behaviors/built-in.ts'
 import { checksumOf, type FeedUpdateWire, type FollowRequestWire } from './feed.ts'
 import { type ResumePoint, History, MAX_RETAINED_EVENTS, parseEventId, type FeedEvent } from './history.ts'
 import type { FeedThread } from './thread.ts'
 
 /** The pause before `catchUp` asks an actor again that has withheld its echo. */
 const ECHO_RETRY_MS = 100
+/** How long the updates of a key's next copy wait for a followed copy that is silent, as its node may be lost. */
+const HANDOVER_TIMEOUT_MS = 5_000
 
 /** An update as delivered to the subscriber, without duplicate events. */
 export interface FeedUpdate {
@@ -66,6 +69,11 @@ export class Following {
   #sentEcho = 0
   /** The `echo` of the latest update. */
   #receivedEcho = 0
+  /** By generation: the waiting updates of the copies that are taking over an available key. */
+  readonly #held = new Map<string, FeedUpdateWire[]>()
+  #cancelHandoverTimeout: (() => void) | undefined
+  /** Set once the followed actor has sent its last update: whether all its events have arrived. */
+  #sourceEnd: 'complete' | 'incomplete' | undefined
   /** The events received so far; undefined until the actor has answered. */
   history: History | undefined
 
@@ -148,6 +156,24 @@ export class Following {
 
   take(update: FeedUpdateWire): void {
     if (this.#isEnded) return
+    const [generation] = parseEventId(update.at)
+    const isOtherCopy = this.history !== undefined && generation !== this.history.born
+    if (isOtherCopy && update.inherited === true && this.#sourceEnd === undefined && !this.#held.has(generation))
+      this.#held.set(generation, [])
+    if (this.#held.get(generation)?.push(update) === undefined) this.#takeInOrder(update)
+    if (this.#held.size === 0 || (isOtherCopy && this.#cancelHandoverTimeout !== undefined)) return
+    this.#cancelHandoverTimeout?.()
+    // A copy may name itself long before it has the data, so its first, empty update starts no timeout.
+    const isWaiting = this.#held.values().some(updates => updates.length > 1 || updates[0]!.events.length > 0)
+    const core = this.#self.address.core as FeedThread
+    this.#cancelHandoverTimeout = isWaiting ? core.later(HANDOVER_TIMEOUT_MS, () => this.#giveUpSource()) : undefined
+  }
+  #giveUpSource(): void {
+    this.#cancelHandoverTimeout = undefined
+    // As a message, because only the listener's turn reports what a program's callback throws.
+    this.#self.tellUnknown(HEARD, [this.token, { at: `${this.history!.born}.-1`, events: [], lost: true }])
+  }
+  #takeInOrder(update: FeedUpdateWire): void {
     const { lost, ended, events } = update
     try {
       if (lost !== true || events.length > 0) this.#apply(update)
@@ -155,9 +181,29 @@ export class Following {
       if (ended === true) this.#awaitsSuccessor = this.history?.id === update.at
       if (lost === true) {
         this.#wasLost = true
-        void this.begin()
+        // A request may reach the next copy before the followed one has named this subscription there.
+        if (parseEventId(update.at)[0] !== this.history?.born) void this.begin()
+        else this.#continueAtNextCopy(update.at)
       }
     }
+  }
+  /** Takes the updates that the next copy has sent already, if any, and subscribes again. */
+  #continueAtNextCopy(finalId: string): void {
+    this.#sourceEnd = finalId === this.history!.id ? 'complete' : 'incomplete'
+    const [generation, updates = []] = this.#held.entries().next().value ?? []
+    this.#held.delete(generation!)
+    this.#cancelHandoverTimeout?.()
+    this.#cancelHandoverTimeout = undefined
+    const errors: unknown[] = []
+    for (const update of updates) {
+      try {
+        this.take(update)
+      } catch (error) {
+        errors.push(error)
+      }
+    }
+    void this.begin()
+    if (errors.length > 0) throw errors[0]
   }
   #apply(update: FeedUpdateWire): void {
     const { at, events, missed = false, changed = false, out = [], testedUpTo } = update
@@ -166,7 +212,8 @@ export class Following {
     const known = this.history
     // Detect gaps by event number: the actor's `missed` flag may count events that were in transit during a renewal.
     const continues = known?.born === generation && first <= known.last
-    const isComplete = known === undefined ? !missed : continues
+    const isHandover = update.inherited === true && this.#sourceEnd === 'complete'
+    const isComplete = known === undefined ? !missed : continues || isHandover
     if (!continues) this.history = new History(generation, first)
     const history = this.history!
     const fresh = events.slice(history.last - first)
@@ -176,6 +223,7 @@ export class Following {
     this.#receivedEcho = update.echo ?? Infinity
     const mayLackDismissal = !this.#countDismissals(update) || this.#wasLost || !isComplete
     this.#awaitsSuccessor = this.#wasLost = false
+    this.#sourceEnd = undefined
     if (mayHaveChanged) this.#isArmed = false
     this.#onUpdate({ events: fresh, missed: !isComplete, changed: mayHaveChanged, out, testedUpTo, mayLackDismissal })
   }

@@ -7,15 +7,16 @@ import type { ActorRef } from '../actors/ref.ts'
 import type { Turn } from './turn.ts'
 import type { Address } from '../actors/address.ts'
 
-/** An actor that follows a key, as one copy of the key names it to another. */
+/** A follower of a key, as one copy of the key names it to another. */
 export type FollowerWire = readonly [ref: ActorRef, token: number]
 
 export interface ActorFeed {
   dropFollowers(isLost: (address: Address) => boolean): void
-  /** Makes the actors among the followers subscribe again, which takes them to the copy that serves the key now. */
-  redirectActors(): void
-  /** Returns the actors among the followers that the copy `to` has not been told of, and notes that it is told now. */
-  shareActors(to: string): FollowerWire[]
+  /**
+   * Makes the following actors, or the listeners that another copy has been told of, subscribe again. That takes them to
+   * the copy that serves the key now.
+   */
+  redirect(kind: 'actors' | 'listeners'): void
   /** True if the actor's feed has a subscriber, such as a browser page or another program. */
   readonly hasListeners: boolean
   /** Buffers an emitted event until its turn ends. For a durable event, `to` is the actor that stores it. */

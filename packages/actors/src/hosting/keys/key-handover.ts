@@ -2,22 +2,44 @@
 //
 // Invariant: `started` runs on both nodes, so only the timers that go back to a message are passed on.
 import type { AnyRef } from '../../api/ref.ts'
+import type { ActorRef } from '../../core/actors/ref.ts'
 import { Feed } from '../../core/feeds/feed.ts'
+import { supports } from '../../core/peers/release.ts'
 import type { FollowerWire } from '../../core/turns/actor-feed.ts'
 import { type TimerData, UserTimer } from '../../core/turns/self-calls.ts'
-import type { Sends } from '../host.ts'
+import { openTurns } from '../../core/turns/turn.ts'
+import { receiver, type Sends } from '../host.ts'
 import { localCell } from './local-actor.ts'
 
 export type { FollowerWire, TimerData }
 
-/** Returns the actors that follow a key's actor on this thread, and that its copy `to` has not been told of. */
-export function followersToShare(ctx: Sends, ref: AnyRef, to: string): FollowerWire[] {
-  return localCell(ctx, ref)?.extra?.feed?.shareActors(to) ?? []
+const feedOf = (ctx: Sends, ref: AnyRef): Feed | undefined => localCell(ctx, ref)?.extra?.feed as Feed | undefined
+
+/** Returns the followers of a key's actor on this thread that its copy `to` has not been told of. */
+export function followersToShare(ctx: Sends, ref: AnyRef, to: string, withListeners: boolean): FollowerWire[] {
+  const { nodes, routes } = receiver(ctx).core
+  const mayShareListener = ({ address }: ActorRef): boolean =>
+    withListeners && supports(nodes.releaseOf(routes.threadIdOf(address)), 'keyHandover')
+  return feedOf(ctx, ref)?.share(to, mayShareListener) ?? []
 }
-/** Lets the followers of another copy follow a key's actor on this thread. With `replays` they get its past events. */
-export function admitFollowers(ctx: Sends, ref: AnyRef, followers: readonly FollowerWire[], replays: boolean): void {
+/** Lets the followers of another copy follow a key's actor on this thread, after its event number `since`. */
+export function admitFollowers(ctx: Sends, ref: AnyRef, followers: readonly FollowerWire[], since?: number): void {
   const cell = localCell(ctx, ref)
-  if (cell !== undefined) Feed.of(cell.core.platform, cell).inherit(followers, replays)
+  if (cell !== undefined) Feed.of(cell.core.platform, cell).inherit(followers, since)
+}
+/**
+ * For a key that another node serves: sends its listeners there, unless its actor here has messages left. Returns the
+ * number of that actor's latest event.
+ */
+export function releaseListeners(ctx: Sends, ref: AnyRef): number {
+  const [cell, feed] = [localCell(ctx, ref), feedOf(ctx, ref)]
+  if (feed !== undefined && !cell!.mailbox?.count && openTurns(cell!).length === 0) feed.redirect('listeners')
+  return feed?.history.last ?? 0
+}
+/** Tells the listeners of a key that they may lack the events of another copy, unless all have come from that copy. */
+export function reportMissedEvents(ctx: Sends, ref: AnyRef, isHandover: boolean): void {
+  const feed = feedOf(ctx, ref)
+  feed?.onChangedElsewhere(!isHandover || feed.hasUninheritedListeners)
 }
 
 /** Cancels and returns the timers that messages have set in a key's actor on this thread. One that is due stays. */

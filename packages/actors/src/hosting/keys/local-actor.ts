@@ -28,12 +28,9 @@ export function openTurnOf(by: Sends, ref: AnyRef): number | undefined {
   return turns.length === 0 ? undefined : turns.reduce((oldest, { serial }) => Math.min(oldest, serial), Infinity)
 }
 
-/**
- * Tells the followers of an actor of this thread that its state has changed outside its turns, as by a merge. With
- * `hasMissedEvents`, they also learn that they may lack events and dismissals.
- */
-export function refreshLiveAnswers(by: Sends, ref: AnyRef, hasMissedEvents = false): void {
-  localCell(by, ref)?.extra?.feed?.onChangedElsewhere(hasMissedEvents)
+/** Tells the followers of an actor of this thread that its state has changed outside its turns, as by a merge. */
+export function refreshLiveAnswers(by: Sends, ref: AnyRef): void {
+  localCell(by, ref)?.extra?.feed?.onChangedElsewhere(false)
 }
 
 export function localCell(by: Sends, ref: AnyRef): Cell | undefined {
