@@ -16,6 +16,7 @@ import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { frameworks } from '../../packages/actors/test/http/frameworks.ts'
+import { doorsTo, HOSTS, type Room, type room as banning } from '../feeds/room.ts'
 import { approval, bank, payment, room, said, SECRET, user } from './members.ts'
 
 const dataDir = mkdtempSync(join(tmpdir(), 'troupe-admission-'))
@@ -214,6 +215,16 @@ test.each([
   expect([await repeat(), await repeat()]).toEqual([200, 200])
   await group.at('a').ask.remove('bob')
   expect([await repeat(), await group.at('a').ask.callers()]).toEqual([403, ['bob']])
+})
+
+test.each(['pool', 'singleton', 'available everywhere'])('enter refuses the next read after a ban: %s', async host => {
+  const spawned = (await system.spawn(HOSTS[host] as typeof banning)) as Room | Keyed<typeof banning>
+  const ref = 'at' in spawned ? spawned.at('a') : spawned
+  const { members } = client(gateway(system, doorsTo(ref), { identify: () => user('bob') }))
+  // the second read of an available actor has a session token
+  for (const _ of [1, 2]) expect(await members.ask.secret()).toMatchObject({ banned: [] })
+  await ref.ask.ban('bob')
+  await expect(members.ask.secret()).rejects.toMatchObject({ status: 403 })
 })
 
 test('an enter that returns false refuses', async () => {

@@ -203,7 +203,16 @@ const http: Entry = {
         'Fetching',
         'Server',
       ],
-      rows: ['anyone', 'Allowed', 'Door', 'AnyDoor', 'Problem', 'SaysNotWhatItTakes', 'StaysInside'],
+      rows: [
+        'anyone',
+        'Allowed',
+        'Door',
+        'AnyDoor',
+        'Problem',
+        'SaysNotWhatItTakes',
+        'SaysNotWhichKeys',
+        'StaysInside',
+      ],
     },
   ],
 }

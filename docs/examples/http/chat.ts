@@ -1,6 +1,6 @@
 // Chat rooms for members, one for each key, that show who is here. A room knows who speaks from the gateway, not from
 // what a page says. It decides itself who may enter, as only it knows its members.
-import { behavior, type Context, createSystem, event, identity, refusal, takes } from '@troupe/actors'
+import { behavior, createSystem, event, identity, refusal, takes } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { door, gateway, serve } from '@troupe/actors/http'
 import { sharded } from '@troupe/ring'
@@ -10,29 +10,21 @@ export const NoMember = refusal('forbidden', 'this room is for members')
 export const user = identity<{ name: string }>('user')
 export const said = event<{ from: string; text: string }>('said')
 
-/** A door's `enter` guards only subscriptions, so each handler checks its caller too. */
-function member(ctx: Context<Set<string>>): string {
-  const { name } = user.of(ctx)
-  if (!ctx.state.has(name)) throw NoMember()
-  return name
-}
-
 export const room = behavior(import.meta, {
   name: 'room',
   state: (members: string[]) => new Set(members),
   handlers: {
-    enter: ctx => void member(ctx),
-    say: takes(z.string().trim().min(1).max(500), (ctx, text) => said.emit(ctx, { from: member(ctx), text })),
-    here(ctx) {
-      member(ctx)
-      return user.here(ctx).map(({ name }) => name)
+    enter(ctx) {
+      if (!ctx.state.has(user.of(ctx).name)) throw NoMember()
     },
+    say: takes(z.string().trim().min(1).max(500), (ctx, text) => said.emit(ctx, { from: user.of(ctx).name, text })),
+    here: ctx => user.here(ctx).map(({ name }) => name),
     ban: takes(z.string(), (ctx, name) => {
       ctx.state.delete(name)
       user.dismiss(ctx, who => who.name === name)
     }),
   },
-  options: { here: { readonly: true } },
+  options: { enter: { readonly: true }, here: { readonly: true } },
 })
 
 const system = await createSystem({ threads: 2 })

@@ -4,7 +4,7 @@
 // - No verdict is kept. So whatever starts after the actor has removed a member is refused, at every gateway.
 // - It is asked as late as possible: after a call's body has arrived, and once a feed would hear of a dismissal.
 import type { ActorRef } from '../../core/actors/ref.ts'
-import { askInSession } from '../calls/call.ts'
+import { askHandler, askInSession } from '../calls/call.ts'
 import { discardReply } from '../calls/streamed-reply.ts'
 import { Denied, notRun } from '../problem.ts'
 import type { AuthorizedRequest } from './access-control.ts'
@@ -31,9 +31,11 @@ export async function enter(request: AuthorizedRequest, options: EnterOptions = 
     deadlineMs: undefined,
     isCancellable: false,
   }
-  const { reply } = await askInSession(ref, handler, [], limits, { before: session, key: undefined }).catch(error => {
-    throw notRun(error)
-  })
+  const asked =
+    session === undefined
+      ? askHandler(ref, handler, [], limits)
+      : askInSession(ref, handler, [], limits, { before: session, key: undefined }).then(({ reply }) => reply)
+  const reply = await asked.catch((error: unknown) => Promise.reject(notRun(error)))
   discardReply(reply)
   if (reply === false) throw new Denied(403, 'forbidden', 'this is not for you')
 }
