@@ -1,5 +1,5 @@
 // Replies that race their caller's abort or deadline: those of a long poll, and those with a producer's receiver.
-import { behavior, type Channel, goroutine, node, type Place, type Sender, thread } from '@troupe/actors'
+import { behavior, type Channel, goroutine, node, type Place, type Ref, type Sender, thread } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 
@@ -18,18 +18,35 @@ const inbox = behavior(import.meta, {
       if (workMs > 0) await pause(workMs)
       return value
     },
+    async pollField(ctx, workMs: number) {
+      const got = await ctx.state.values.receive()
+      await pause(workMs)
+      return got
+    },
+    async work(ctx, workMs: number) {
+      const { value } = await ctx.state.values.receive()
+      await ctx.shield(() => pause(workMs))
+      return value
+    },
+    async passOn(ctx, workMs: number) {
+      const { value } = await ctx.state.values.receive()
+      ctx.channel({ capacity: 1 }).trySend(value)
+      await pause(workMs)
+      return value
+    },
     async stream(ctx, workMs: number) {
       const values = ctx.produce(endless)
       await pause(workMs)
       return { values }
     },
   },
-  options: { poll: { cancellable: true } },
+  options: { poll: { cancellable: true }, pollField: { cancellable: true }, work: { cancellable: true }, passOn: { cancellable: true } },
 })
+const poller = goroutine(import.meta, 'lateReplies.poller', (_ctx, from: Ref<typeof inbox>) => from.ask.poll(1_000))
 let pause: (ms: number) => Promise<unknown>
 
 /** Sends one value in each round, ever closer to the moment at which the caller gives up, and counts their fates. */
-async function poll(on: Place, how: string, workMs: number): Promise<Record<'returned' | 'kept' | 'reported', number>> {
+async function poll(on: Place, how: string, workMs: number, handler: 'poll' | 'pollField' | 'work' | 'passOn' = 'poll'): Promise<Record<'returned' | 'kept' | 'reported', number>> {
   const counts = { returned: 0, kept: 0, reported: 0 }
   await simulateNodes(
     1,
@@ -39,11 +56,11 @@ async function poll(on: Place, how: string, workMs: number): Promise<Record<'ret
       const values = sim.channel<number>({ capacity: 1 })
       const ref = await sim.spawn(inbox, values, { on })
       sim.on('deadLetter', ({ method, reason, count }) => {
-        if (method === 'poll' && reason === 'expired') counts.reported += count
+        if (method === handler && reason === 'expired') counts.reported += count
       })
       for (let round = 0; round < ROUNDS; round++) {
         const abort = new AbortController()
-        const polled = ref.with(how === 'abort' ? { signal: abort.signal } : { deadline: 100 }).ask.poll(workMs)
+        const polled = ref.with(how === 'abort' ? { signal: abort.signal } : { deadline: 100 }).ask[handler](workMs)
         polled.then(
           () => counts.returned++,
           () => {},
@@ -70,10 +87,13 @@ describe.for([thread(0), thread(1), node('b')])('with the handler on %j', on => 
     expect([returned + kept, reported]).toEqual([ROUNDS, 0])
     expect([returned, kept]).not.toContain(0)
   })
-  test('a handler that goes on for long after it has taken a value does not delay its caller, and is reported', async () => {
-    const { returned, kept, reported } = await poll(on, 'deadline', 200)
+  test.for(['poll', 'pollField'] as const)('a value in a reply that comes long after the deadline goes back: %s', async handler => {
+    expect(await poll(on, 'deadline', 200, handler)).toEqual({ returned: 0, kept: ROUNDS, reported: 0 })
+  })
+  test.for(['work', 'passOn'] as const)('a value that the handler has used does not go back, and is reported: %s', async handler => {
+    const { returned, kept, reported } = await poll(on, 'deadline', 200, handler)
     expect([returned, kept + reported]).toEqual([0, ROUNDS])
-    expect(reported).not.toBe(0)
+    expect(kept).toBeLessThan(ROUNDS - 5)
   })
   test('a producer whose receiver is in a late reply is stopped', () =>
     simulateNodes(
@@ -90,3 +110,20 @@ describe.for([thread(0), thread(1), node('b')])('with the handler on %j', on => 
       { nodes: 2, threads: 1 },
     ))
 })
+
+test.for([thread(1), node('b', 1)])('a value goes back if its caller was stopped, with the handler on %j', on =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const sim = cluster.system('a')
+      pause = ms => sim.sleep(ms)
+      const values = sim.channel<number>({ capacity: 1 })
+      const task = sim.go(poller(await sim.spawn(inbox, values, { on })))
+      await values.send(7)
+      await sim.sleep(300)
+      await task.stop()
+      expect((await values.receive({ deadline: 2_000 })).value).toBe(7)
+    },
+    { nodes: 2, threads: 1 },
+  ),
+)

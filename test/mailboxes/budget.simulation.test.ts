@@ -65,6 +65,34 @@ describe.each<[string, (sim: Simulation) => Promise<Sink>]>([
   )
 })
 
+describe.each<[string, (sim: Simulation) => Promise<Sink[]>]>([
+  ['actors of its thread', sim => Promise.all([1, 1].map(on => sim.spawn(sink, undefined, { on: thread(on) })))],
+  [
+    'keys of its shard',
+    async sim => {
+      const group = await sim.spawn(sharded(sink, { shards: 1 }))
+      return [group.at('hot'), group.at('idle')]
+    },
+  ],
+])('a backlog does not refuse the other %s', (_who, spawn) => {
+  test.each([0, 100])('after a loop that pauses for %i ms', ms =>
+    run(async sim => {
+      const [hot, idle] = (await spawn(sim)) as [Sink, Sink]
+      await idle.ask.tally()
+      const release = await hold(sim, hot)
+      const sent = await flood(hot, MANY, ms === 0 ? undefined : () => sim.sleep(ms))
+      expect(usedShare(sim)).toBeLessThan(0.95)
+      await Promise.all([0, 1, 2].map(n => idle.ask.take(n)))
+      expect(await idle.ask.tally()).toEqual({ taken: 3, inOrder: true })
+      const ready = hot.ready().then(() => hot.tell.take(sent))
+      await sim.sleep(500)
+      release()
+      await ready
+      expect(await patient(hot).ask.tally()).toEqual({ taken: sent + 1, inOrder: true })
+    }),
+  )
+})
+
 test('tells to many actors with short mailboxes are refused, too, and ready() waits for room', () =>
   run(async sim => {
     const gate = sim.channel<true>()

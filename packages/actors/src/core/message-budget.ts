@@ -18,26 +18,21 @@ const KIB = 1024
 const PER_MILLE = 1000
 const THREAD_IDS = 4096
 const MARKS = 4096
+/** The bits of a mark that tell its actor from others with the same word. They are 0 if several need that word. */
+const TAG = ~0xffff
 /** In place of a thread's KiB: the thread has ended, and may publish nothing more. */
 const ENDED = -1
 
 /** An actor's pressure. One that feeds a backlog has called an actor that has or feeds one. */
 export const [NO_BACKLOG, FEEDS_BACKLOG, HAS_BACKLOG] = [0, 1, 2]
 
-// The shared words. A mark holds a pressure times THREAD_IDS, plus the id of the thread that has set it.
+// The shared words. A mark holds a tag, a pressure times THREAD_IDS, and the id of the thread that has set it.
 export const IS_TIGHT = 0
 const THREAD_COUNT = 1
 const LIMIT_KIB = 2
 const THREADS_AT = 3
 const [USED_KIB, HEAP_PER_MILLE, MARK_COUNT, THREAD_WORDS] = [0, 1, 2, 3]
 const MARKS_AT = THREADS_AT + THREAD_IDS * THREAD_WORDS
-
-/** What identifies an actor on all threads of a process. */
-interface ActorKey {
-  readonly home: number
-  readonly birth: number
-  readonly serial: number
-}
 
 export class MessageBudget {
   /** A sender reads `words[IS_TIGHT]`, and looks further only if that is set. */
@@ -117,18 +112,20 @@ export class MessageBudget {
     return share
   }
 
-  /** Shows all threads the pressure of an actor of this one. Actors may share a mark. */
-  mark(actor: ActorKey, pressure: number): void {
-    const at = markAt(actor)
+  /** Shows all threads the pressure of an actor of this one, or of a key that it routes. `id` is a hash of these. */
+  mark(id: number, pressure: number): void {
+    const at = markAt(id)
     const mark = Atomics.load(this.words, at)
-    if (pressure !== NO_BACKLOG) Atomics.store(this.words, at, pressure * THREAD_IDS + this.#thread)
-    else if (mark % THREAD_IDS === this.#thread) Atomics.compareExchange(this.words, at, mark, 0)
+    const tag = mark === 0 || ((mark ^ id) & TAG) === 0 ? id & TAG : 0
+    if (pressure !== NO_BACKLOG) Atomics.store(this.words, at, tag | (pressure * THREAD_IDS + this.#thread))
+    else if ((mark & ~TAG) % THREAD_IDS === this.#thread) Atomics.compareExchange(this.words, at, mark, 0)
   }
   publishMarkCount(count: number): void {
     Atomics.store(this.words, THREADS_AT + this.#thread * THREAD_WORDS + MARK_COUNT, count)
   }
-  pressureOf(actor: ActorKey): number {
-    const mark = Atomics.load(this.words, markAt(actor))
+  pressureOf(id: number): number {
+    const word = Atomics.load(this.words, markAt(id))
+    const mark = (word & TAG) === 0 || ((word ^ id) & TAG) === 0 ? word & ~TAG : 0
     const hasEnded = Atomics.load(this.words, THREADS_AT + (mark % THREAD_IDS) * THREAD_WORDS + USED_KIB) === ENDED
     return hasEnded ? NO_BACKLOG : Math.floor(mark / THREAD_IDS)
   }
@@ -141,4 +138,4 @@ export class MessageBudget {
   }
 }
 
-const markAt = ({ home, birth, serial }: ActorKey): number => MARKS_AT + ((serial + home * 1_021 + birth * 613) % MARKS)
+const markAt = (id: number): number => MARKS_AT + (id & (MARKS - 1))

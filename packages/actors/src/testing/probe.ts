@@ -181,8 +181,8 @@ class ProbeCore extends Core implements Recorder {
   override stop(address: Address, drain: boolean): Promise<void> {
     return address.home === OTHER_THREAD ? Promise.resolve() : super.stop(address, drain)
   }
-  override ready(address: Address, owner: LiveActor | undefined): Promise<void> {
-    return address.home === OTHER_THREAD ? Promise.resolve() : super.ready(address, owner)
+  override ready(address: Address, owner: LiveActor | undefined, key?: string): Promise<void> {
+    return address.home === OTHER_THREAD ? Promise.resolve() : super.ready(address, owner, key)
   }
 
   #send(to: Address, method: number, shape: number, argument: unknown): void {

@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - An Ask settles once: by reply, failure, deadline, abort or the asker's end. Only `onLateReply` sees a later reply.
-//   That of a cancellable handler is also a dead letter, as its caller may assume that the call has had no effect.
+//   That of a cancellable handler goes back to it, or is a dead letter, as its caller may assume that the call has had no effect.
 // - A reply that would take a channel's value with it wins over a deadline or a signal, if it has crossed the cancellation.
 // - An Ask has a number in the thread's table only while a frame or a deferred reply may refer to it.
 // - Numbers repeat only after 2^31 asks, because a deferred reply may keep its number indefinitely.
@@ -61,9 +61,10 @@ export interface Asker {
 export const NESTED_DEADLINE_ADVICE: string =
   '. A nested ask ends with the outer one at the latest. Raise askDeadline in createSystem, or use ref.with({ deadline }) at each level'
 
-/** The fields of a keyed ref (keyed-ref.ts) that an ask needs for its error messages. */
+/** The fields of a keyed ref (keyed-ref.ts) that a ref to its router needs. */
 export interface KeyedTarget {
   readonly id: string
+  readonly key: string
   readonly userKey: string | undefined
   readonly protocol: Protocol
 }
@@ -278,8 +279,9 @@ export class Ask extends TimerNode implements Asker {
     this.#answeredLate(undefined)
     if (this.#hooks?.onLateReply === undefined) this.core.channels.discardReply(value)
     if (this.#lateNumber < 0) return
-    if (this.#hooks!.reportsLateReply && value !== undefined) this.core.cancellations.reportLateReply(this)
-    this.#hooks!.onLateReply?.(value)
+    const { reportsLateReply, followers, lateNumber, onLateReply } = this.#hooks!
+    if (reportsLateReply && value !== undefined) void this.core.cancellations.returnLateReply(this, lateNumber, followers, value)
+    onLateReply?.(value)
   }
   #answeredLate(error: TroupeError | undefined): void {
     if (this.#lateNumber >= 0) this.core.asks.forgetLate(this.#lateNumber)
@@ -423,6 +425,9 @@ export class PendingAsks {
   expectLate(number: number, ask: Ask): void {
     this.#late.set(number, ask)
     if (this.#late.size > MAX_LATE_ASKS) this.#late.delete(this.#late.keys().next().value!)
+  }
+  findLate(number: number): Ask | undefined {
+    return this.#late.get(number)
   }
   forgetLate(number: number): void {
     this.#late.delete(number)

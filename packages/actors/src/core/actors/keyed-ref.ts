@@ -132,7 +132,7 @@ export class RoutedRef extends ActorRef {
     // Like `ready` of a mailbox, this also resolves if the actor has ended.
     if (method !== undefined)
       return this.#ask(ROUTE, 'ready', [this.key, method], { deadline: Infinity }).then(noop, noop)
-    return new ActorRef(this.#firstHopOf([this.key]), this.owner, this.limits).ready()
+    return new RouterRef(this.#firstHopOf([this.key]), this, this.limits).ready()
   }
   override move(): Promise<void> {
     return Promise.reject(this.#unsupported('move', 'the group decides where its actors run'))

@@ -156,7 +156,7 @@ export class ActorRef {
   ready(): Promise<void> {
     flush(this.owner)
     const { address } = this
-    return afterEarlierMessages(this.owner, address, () => address.core.ready(address, this.owner))
+    return afterEarlierMessages(this.owner, address, () => address.core.ready(address, this.owner, this.via?.key))
   }
   /**
    * Moves the actor to a thread, within the ask deadline. If the actor moves itself, the promise resolves at once, and

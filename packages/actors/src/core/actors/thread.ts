@@ -31,7 +31,7 @@ export interface ActorThread extends BehaviorThread {
     /** Cancels an ask at its handler, if that is cancellable. */
     withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): Withdrawal | Promise<Withdrawal>
     isDeclared(ask: Ask): boolean
-    reportLateReply(ask: Ask): void
+    returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<void>
   }
   readonly channels: { discardReply(reply: unknown): void }
   /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */
@@ -75,7 +75,7 @@ export interface ActorThread extends BehaviorThread {
   emit(event: string, data: unknown): void
 
   // ── other operations on an actor, local or remote ──────────────────────────────────────────────────────────────
-  ready(address: Address, owner: LiveActor | undefined): Promise<void>
+  ready(address: Address, owner: LiveActor | undefined, key?: string): Promise<void>
   /** Returns the promise. A simulation notes that the calling code waits for `what`. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
   move(address: Address, to: number, within?: number): Promise<void>

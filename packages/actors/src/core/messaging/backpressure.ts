@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - Only senders to actors with a backlog are refused at first, so the handlers that work it off can still call others.
-// - A router counts as having the backlog of the actor that it has forwarded to.
+// - A router counts as having the backlog of the actor that it has forwarded to, but only for that actor's key.
 // - A refusal in a handler would waste the accepted message that it handles. So handlers have a reserve, and other code is
 //   refused before that is used, also at the actors that feed a backlog.
 // - Troupe's own messages, and those that only pass through this thread, are never refused.
@@ -11,6 +11,7 @@ import type { Address } from '../actors/address.ts'
 import { routedCall } from '../actors/call.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
+import { ValueHasher } from '../actors/value-hash.ts'
 import { handlerIn } from '../behaviors/built-in.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { isEssential, traitsOf } from '../behaviors/traits.ts'
@@ -33,15 +34,29 @@ const ADVICE =
 const isHandler = (sender: LiveActor | undefined): sender is Cell =>
   sender !== undefined && (sender as Cell).extra?.run === undefined
 const isRouted = ({ protocol }: Address, method: string): boolean => protocol.routesKeys && method === ROUTE
+const keyIn = (to: Address, method: string, argument: unknown): string | undefined =>
+  isRouted(to, method) ? (argument as [key: string])[0] : undefined
+/** Identifies an actor, or a key that it routes, on all threads of a process. */
+const markId = ({ home, birth, serial }: Address, key?: string): number =>
+  new ValueHasher(undefined).hash([home, birth, serial, key])
 
 /** False for Troupe's own handlers, and for those that keep or end a lease. */
 const isRefusable = (protocol: Protocol, handler: string): boolean =>
   !handler.startsWith('~') && !traitsOf(protocol)?.expendable?.includes(handler) && !isEssential(protocol, handler)
 
+/** The bytes for one actor or key that have joined a long queue to its thread, since the budget became tight. */
+interface Queued {
+  readonly to: Address
+  bytes: number
+}
+
 export class Backpressure {
   readonly #core: MessagingThread
-  /** The actors of this thread that are marked, each with the function that gives its pressure now. */
-  readonly #marked = new Map<Address, () => number>()
+  /** The ids that this thread has marked, each with the function that gives its pressure now. */
+  readonly #marked = new Map<number, () => number>()
+  readonly #queued = new Map<number, Queued>()
+  /** The count to which the latest message belongs, and the bytes of its queue before it. */
+  #last: { readonly queued: Queued; readonly before: number } | undefined
 
   constructor(core: MessagingThread) {
     this.#core = core
@@ -49,10 +64,12 @@ export class Backpressure {
 
   /** Returns the error for a message that must not be sent now. */
   refusalOf(to: Address, owner: LiveActor | undefined, method: number, argument: unknown): TroupeError | undefined {
-    if (isHandler(owner)) this.#mark(owner.address, () => Math.min(FEEDS_BACKLOG, this.#pressureOf(to)))
-    if (!this.#isFull(to, owner)) return undefined
     const { platform, failures, groups } = this.#core
     const name = platform.methods.text(method)
+    const key = keyIn(to, name, argument)
+    this.#noteSend(to, key)
+    if (isHandler(owner)) this.#mark(markId(owner.address), () => Math.min(FEEDS_BACKLOG, this.#pressureOf(to, key)))
+    if (!this.#isFull(to, key, owner)) return undefined
     const handler = this.#userHandlerOf(to, owner, name, argument)
     if (handler === undefined) return undefined
     const group = isRouted(to, name) ? groups.groupOf(to) : undefined
@@ -61,24 +78,42 @@ export class Backpressure {
     return failures.makeThrottled(() => new MailboxFull(`${inMessage(actor, handler)}: ${ADVICE}`, about))
   }
   /** Resolves when messages for the actor are no longer refused. */
-  async untilRoom(to: Address, owner: LiveActor | undefined): Promise<void> {
+  async untilRoom(to: Address, owner: LiveActor | undefined, key: string | undefined): Promise<void> {
     const core = this.#core
-    while (this.#isFull(core.routes.of(to), owner, READY_SHARE) && !core.phase.isStoppingAll)
+    while (this.#isFull(core.routes.of(to), key, owner, READY_SHARE) && !core.phase.isStoppingAll)
       await new Promise<void>(done => core.later(CHECK_INTERVAL_MS, done))
   }
-  #isFull(to: Address, sender: LiveActor | undefined, maxShare = 1): boolean {
+  #isFull(to: Address, key: string | undefined, sender: LiveActor | undefined, maxShare = 1): boolean {
     const [reserve, refusedAt] = isHandler(sender) ? [HANDLER_RESERVE, HAS_BACKLOG] : [0, FEEDS_BACKLOG]
     const share = this.#core.platform.budget.measure() - reserve
-    return share >= maxShare || (share >= TIGHT_SHARE && this.#pressureOf(to) >= refusedAt)
+    // The actors of a blocked thread must not use up the room of all others.
+    if (share >= maxShare || (share >= READY_SHARE && this.#bytesAhead(to) > this.#core.limits.paced.bytes)) return true
+    return share >= TIGHT_SHARE && this.#pressureOf(to, key) >= refusedAt
   }
   /** An actor has a backlog if many messages wait in its mailbox, or on this thread for their way to it. */
-  #pressureOf(to: Address): number {
-    const { platform, routes, limits } = this.#core
-    if (to.cell === undefined) {
-      const waiting = (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
-      if (waiting > limits.paced.bytes) return HAS_BACKLOG
-    }
-    return platform.budget.pressureOf(to)
+  #pressureOf(to: Address, key: string | undefined): number {
+    const { platform, limits } = this.#core
+    const id = markId(to, key)
+    const waiting = Math.min(this.#queued.get(id)?.bytes ?? 0, this.#bytesAhead(to))
+    if (waiting > limits.paced.bytes / 2) return HAS_BACKLOG
+    return Math.max(platform.budget.pressureOf(id), key === undefined ? NO_BACKLOG : this.#pressureOf(to, undefined))
+  }
+  /** The bytes that wait on this thread for their way to an actor, or to other actors of its thread. */
+  #bytesAhead(to: Address): number {
+    const { platform, routes } = this.#core
+    return to.cell !== undefined ? 0 : (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
+  }
+  /** A message's size is known only once it is sent. So this counts the one before it, by the growth of its queue. */
+  #noteSend(to: Address, key: string | undefined): void {
+    const last = this.#last
+    if (last !== undefined) last.queued.bytes += Math.max(0, this.#bytesAhead(last.queued.to) - last.before)
+    this.#last = undefined
+    const before = this.#bytesAhead(to)
+    if (before <= this.#core.limits.paced.bytes) return
+    this.#checkLater()
+    const id = markId(to, key)
+    if (!this.#queued.has(id)) this.#queued.set(id, { to, bytes: 0 })
+    this.#last = { queued: this.#queued.get(id)!, before }
   }
   /** Returns the handler that a message calls, or undefined if the message must not be refused. */
   #userHandlerOf(to: Address, owner: LiveActor | undefined, method: string, argument: unknown): string | undefined {
@@ -97,24 +132,32 @@ export class Backpressure {
 
   /** Called while the budget is tight, for an actor whose mailbox is beyond its paced limits. */
   noteBacklog(cell: Cell): void {
-    this.#mark(cell.address, () => (cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG))
+    this.#mark(markId(cell.address), () => (cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG))
   }
-  /** Called while the budget is tight, for each message that `router` forwards. */
-  noteForward(router: Address, to: Address): void {
-    this.#mark(router, () => this.#pressureOf(to))
+  /** Called while the budget is tight, for each message that a router forwards. */
+  noteForward({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
+    const key = keyIn(to, this.#core.platform.methods.text(method), argument)
+    this.#noteSend(to, key)
+    this.#mark(markId(address, turn && keyIn(address, turn.method.name, turn.argument)), () => this.#pressureOf(to, key))
   }
   /** Marks an actor, unless it has as high a pressure already. */
-  #mark(actor: Address, pressureNow: () => number): void {
+  #mark(actor: number, pressureNow: () => number): void {
     const { budget } = this.#core.platform
     const pressure = pressureNow()
     if (pressure <= (this.#marked.get(actor)?.() ?? NO_BACKLOG)) return
-    if (this.#marked.size === 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
+    this.#checkLater()
     this.#marked.set(actor, pressureNow)
     budget.mark(actor, pressure)
     budget.publishMarkCount(this.#marked.size)
   }
+  /** Call it before an entry is added. */
+  #checkLater(): void {
+    if (this.#marked.size + this.#queued.size === 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
+  }
   #check(): void {
     const { budget } = this.#core.platform
+    for (const [id, { to }] of this.#queued)
+      if (budget.words[IS_TIGHT] === 0 || this.#bytesAhead(to) <= this.#core.limits.paced.bytes) this.#queued.delete(id)
     for (const [actor, pressureNow] of this.#marked) {
       if (budget.words[IS_TIGHT] !== 0 && pressureNow() !== NO_BACKLOG) continue
       this.#marked.delete(actor)
@@ -123,6 +166,6 @@ export class Backpressure {
     // A mark may have been cleared for another actor that shares it.
     for (const [actor, pressureNow] of this.#marked) budget.mark(actor, pressureNow())
     budget.publishMarkCount(this.#marked.size)
-    if (this.#marked.size > 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
+    if (this.#marked.size + this.#queued.size > 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
   }
 }

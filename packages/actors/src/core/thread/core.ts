@@ -251,11 +251,11 @@ export class Core extends Messaging implements BalanceThread {
   move(address: Address, to: number, within = this.limits.askDeadline): Promise<void> {
     return awaited(this, this.calls.move(address, to, this.platform.now() + within))
   }
-  ready(address: Address, owner: LiveActor | undefined): Promise<void> {
+  ready(address: Address, owner: LiveActor | undefined, key?: string): Promise<void> {
     const ready = this.calls.ready(address)
     return awaited(
       this,
-      ready.then(() => this.backpressure.untilRoom(address, owner)),
+      ready.then(() => this.backpressure.untilRoom(address, owner, key)),
     )
   }
 

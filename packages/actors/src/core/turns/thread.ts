@@ -31,7 +31,7 @@ export interface TurnThread extends ActorThread {
   readonly shedder: Shedder
   readonly cancellations: Cancellations
   readonly calls: ActorThread['calls'] & {
-    ask(thread: number, operation: 'cancelAsk', args: [number, boolean], ordered: boolean): Promise<unknown>
+    ask(thread: number, operation: 'cancelAsk' | 'returnReply', args: unknown, ordered?: boolean): Promise<unknown>
     send(thread: number, operation: 'followAsk' | 'cancelAsk' | 'backlog', args: unknown): void
   }
   readonly nodes: ActorThread['nodes'] & {

@@ -71,8 +71,8 @@ export class SimCore extends Core {
   override move(address: Address, to: number, within?: number): Promise<void> {
     return trackWait(`the move of ${address.id}`, super.move(address, to, within))
   }
-  override ready(address: Address, owner: LiveActor | undefined): Promise<void> {
-    return trackWait(`room in the mailbox of ${address.id}`, super.ready(address, owner))
+  override ready(address: Address, owner: LiveActor | undefined, key?: string): Promise<void> {
+    return trackWait(`room in the mailbox of ${address.id}`, super.ready(address, owner, key))
   }
 }
 

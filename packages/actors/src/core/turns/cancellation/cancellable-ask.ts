@@ -12,6 +12,7 @@ import { inMessage } from '../../actors/display-names.ts'
 import { Aborted, ActorStopped, Expired, hasCause, isCut, type TroupeError } from '../../errors.ts'
 import { mayGoUnhandled } from '../../actors/harmless-rejections.ts'
 import { TimerNode } from '../../timers.ts'
+import { isRecord } from '../../values/fields.ts'
 import type { Cell } from '../cell.ts'
 import type { Turn, TurnContext } from '../turn.ts'
 import { runAs, runningCode } from '../../actors/running-code.ts'
@@ -22,6 +23,16 @@ const CALLER_EXPIRED = "its caller's deadline has passed"
 const CALLER_ABORTED = 'its caller has stopped waiting'
 
 const reasons = new WeakSet<object>()
+
+/** The channel of a value that a turn has taken. */
+interface Source {
+  putBack(value: unknown): void
+}
+/** A channel's value that is the reply itself, or its `field`. The record outlasts the turn, so it must not keep the channel. */
+export interface RepliedValue {
+  readonly chan: WeakRef<Source>
+  readonly field: string | undefined
+}
 
 /** True if a cancelled turn's signal has caused the error. */
 export const isCancellation = (error: unknown): boolean => hasCause(error, cause => reasons.has(cause as object))
@@ -67,8 +78,11 @@ export class CancellableAsk extends TimerNode implements Asker {
   reason: TroupeError | undefined = undefined
   /** True from the start of the turn until it ends or pipes. All its waits are then taken to be awaited. */
   ownsWork = false
-  /** True once the turn has taken a value from a channel, which would be lost with its reply. */
-  hasReceived = false
+  /** True once the turn has sent to a channel. It may have passed on what it has taken, which must then not go back. */
+  #hasSent = false
+  /** The values that the turn has taken from channels, which would be lost with its reply. */
+  readonly #taken: { readonly chan: Source; readonly value: unknown }[] = []
+  #turn: Turn | undefined = undefined
   /** The turn's latest receive or select, while that waits. */
   #receiving: Promise<unknown> | undefined = undefined
   #onEnded: (() => void) | undefined = undefined
@@ -108,8 +122,16 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
   reply(value: unknown, from: Address, method: string): void {
     this.release()
-    if (this.hasReceived) this.cell.core.cancellations.noteReceived(this.key)
+    if (this.#taken.length > 0) this.cell.core.cancellations.noteReceived(this.key, this.#takenValuesIn(value))
     this.#caller.reply(value, from, method)
+  }
+  /** Finds none unless the reply holds all, and the turn has used no shield, in which it would have done their work. */
+  #takenValuesIn(reply: unknown): RepliedValue[] {
+    if (this.#hasSent || this.#turn!.shields !== undefined) return []
+    const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []
+    const fieldOf = new Map<unknown, string | undefined>(fields.map(([field, value]) => [value, field])).set(reply, undefined)
+    if (!this.#taken.every(({ value }) => fieldOf.has(value))) return []
+    return this.#taken.map(({ chan, value }) => ({ chan: new WeakRef(chan), field: fieldOf.get(value) }))
   }
   fail(error: TroupeError): void {
     this.release()
@@ -123,7 +145,8 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
 
   /** Ties the ask to its turn, just before the handler is called. */
-  start({ context }: Turn): void {
+  start(turn: Turn): void {
+    const { context } = (this.#turn = turn)
     const { cancellations, timers } = this.cell.core
     this.#context = context
     context!.cancellation = this
@@ -141,19 +164,23 @@ export class CancellableAsk extends TimerNode implements Asker {
     this.#onEnded?.()
   }
   /** Follows a receive or a select of the turn. */
-  noteReceive(result: Promise<object>): void {
-    const end = (got?: object): void => {
-      this.hasReceived ||= got !== undefined && 'done' in got && got.done !== true
+  noteReceive(result: Promise<object>, cases: object): void {
+    const end = (got?: { case?: string; done?: true; value?: unknown }): void => {
+      const chan = got && (cases as Record<string, { chan: Source } | undefined>)[got.case!]?.chan
+      if (chan !== undefined && 'done' in got! && got.done !== true) this.#taken.push({ chan, value: got.value })
       if (this.#receiving === receiving) this.#receiving = undefined
     }
     const receiving = (this.#receiving = result.then(end, () => end()))
   }
   /** For a cancellation: resolves once a turn that has taken a value has ended. Undefined if it cannot have taken one. */
   afterReceived(): Promise<Withdrawal> | undefined {
-    if (!this.hasReceived && this.#receiving === undefined) return undefined
+    if (this.#taken.length === 0 && this.#receiving === undefined) return undefined
     const ended = new Promise<Withdrawal>(resolve => (this.#onEnded = () => resolve('received')))
     // Another thread may have chosen the receive already.
-    return Promise.resolve(this.#receiving).then(() => this.hasReceived && ended)
+    return Promise.resolve(this.#receiving).then(() => this.#taken.length > 0 && ended)
+  }
+  noteSend(): void {
+    this.#hasSent = true
   }
   disownWork(): void {
     this.ownsWork = false

@@ -7,13 +7,14 @@
 // - The thread that has the ask speaks first, so a cancellation needs no route through routers, forwards and moves.
 // - Only `cancelAsk`'s answer lets a caller say `ran: 'no'` of an ask that has left its hands.
 // - If the turn has taken a value from a channel, that answer follows its reply, which the caller then accepts.
+// - A reply that comes too late for that is sent back, and the values in it return to their channels.
 import type { Ask, Asker } from '../../actors/ask.ts'
 import type { Withdrawal } from '../../actors/thread.ts'
 import { declaresCancellable } from '../../behaviors/definition.ts'
 import { layersIn } from '../../behaviors/traits.ts'
 import { supports } from '../../peers/release.ts'
 import { withTimeout } from '../../timeout.ts'
-import { CancellableAsk } from './cancellable-ask.ts'
+import { CancellableAsk, type RepliedValue } from './cancellable-ask.ts'
 import type { Cell } from '../cell.ts'
 import type { TurnThread } from '../thread.ts'
 import { CancelScope } from './cancel-scope.ts'
@@ -31,8 +32,8 @@ export class Cancellations {
   readonly #early = new Map<string, number>()
   /** When the last early cancellation lapses. An ask that reaches this thread later needs no look-up. */
   earlyUntil = -Infinity
-  /** The latest asks whose turns have taken a value from a channel, and have replied. */
-  readonly #received = new Set<string>()
+  /** The latest asks whose turns have taken values from channels, each with those that its reply holds. */
+  readonly #received = new Map<string, readonly RepliedValue[]>()
   readonly #core: TurnThread
 
   constructor(core: TurnThread) {
@@ -70,8 +71,17 @@ export class Cancellations {
     // Until an actor has arrived, its move may be undone, and its old thread has a copy of the ask.
     return received ?? (ask.isDropped && ask.cell.status !== 'arriving')
   }
-  noteReceived(key: string): void {
-    if (this.#received.add(key).size > MAX_RECEIVED) this.#received.delete(this.#received.keys().next().value!)
+  noteReceived(key: string, values: readonly RepliedValue[]): void {
+    if (this.#received.set(key, values).size > MAX_RECEIVED) this.#received.delete(this.#received.keys().next().value!)
+  }
+  /** Returns the values in a reply that nobody has read to their channels. False if it has none, or one is lost. */
+  takeBack(thread: number, number: number, reply: unknown): boolean {
+    const key = this.#keyOf(thread, number)
+    const values = this.#received.get(key) ?? []
+    this.#received.delete(key)
+    for (const { chan, field } of values)
+      chan.deref()?.putBack(field === undefined ? reply : (reply as Record<string, unknown>)[field])
+    return values.length > 0 && values.every(({ chan }) => chan.deref() !== undefined)
   }
   /** Returns true if a cancellation has come for an ask whose turn is about to start. */
   isDropped(asker: Asker): boolean {
@@ -91,6 +101,7 @@ export class Cancellations {
   follow(thread: number, number: number): void {
     const { asks, calls, platform } = this.#core
     const ask = asks.find(number)
+    asks.findLate(number)?.addFollower(thread)
     if (ask !== undefined) {
       // A goroutine's ask joins its scope only now, as an ask to a plain handler must go on after a stop.
       const sender = ask.sender?.present as Cell | undefined
@@ -143,7 +154,14 @@ export class Cancellations {
   isDeclared({ via, target, method }: Ask): boolean {
     return declaresCancellable(layersIn((via ?? target).protocol).at(-1)!.name, method)
   }
-  reportLateReply({ via, target, method }: Ask): void {
-    this.#core.deadLetters.add(target, method, 'expired', undefined, via?.userKey)
+  /** Sends a late reply back to the threads that have had its ask. It is a dead letter unless one of them takes it. */
+  async returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<void> {
+    const { calls, deadLetters, nodes, platform } = this.#core
+    const offer = async (thread: number): Promise<unknown> => {
+      if (thread === platform.thread) return this.takeBack(thread, number, reply)
+      return supports(nodes.releaseOf(thread), 'crossedReplies') && (await calls.ask(thread, 'returnReply', [number, reply]))
+    }
+    const answers = await Promise.all(followers.map(thread => offer(thread).catch(() => false)))
+    if (!answers.includes(true)) deadLetters.add(ask.target, ask.method, 'expired', undefined, ask.via?.userKey)
   }
 }
