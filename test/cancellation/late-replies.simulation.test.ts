@@ -40,13 +40,23 @@ const inbox = behavior(import.meta, {
       return { values }
     },
   },
-  options: { poll: { cancellable: true }, pollField: { cancellable: true }, work: { cancellable: true }, passOn: { cancellable: true } },
+  options: {
+    poll: { cancellable: true },
+    pollField: { cancellable: true },
+    work: { cancellable: true },
+    passOn: { cancellable: true },
+  },
 })
 const poller = goroutine(import.meta, 'lateReplies.poller', (_ctx, from: Ref<typeof inbox>) => from.ask.poll(1_000))
 let pause: (ms: number) => Promise<unknown>
 
 /** Sends one value in each round, ever closer to the moment at which the caller gives up, and counts their fates. */
-async function poll(on: Place, how: string, workMs: number, handler: 'poll' | 'pollField' | 'work' | 'passOn' = 'poll'): Promise<Record<'returned' | 'kept' | 'reported', number>> {
+async function poll(
+  on: Place,
+  how: string,
+  workMs: number,
+  handler: 'poll' | 'pollField' | 'work' | 'passOn' = 'poll',
+): Promise<Record<'returned' | 'kept' | 'reported', number>> {
   const counts = { returned: 0, kept: 0, reported: 0 }
   await simulateNodes(
     1,
@@ -87,14 +97,20 @@ describe.for([thread(0), thread(1), node('b')])('with the handler on %j', on => 
     expect([returned + kept, reported]).toEqual([ROUNDS, 0])
     expect([returned, kept]).not.toContain(0)
   })
-  test.for(['poll', 'pollField'] as const)('a value in a reply that comes long after the deadline goes back: %s', async handler => {
-    expect(await poll(on, 'deadline', 200, handler)).toEqual({ returned: 0, kept: ROUNDS, reported: 0 })
-  })
-  test.for(['work', 'passOn'] as const)('a value that the handler has used does not go back, and is reported: %s', async handler => {
-    const { returned, kept, reported } = await poll(on, 'deadline', 200, handler)
-    expect([returned, kept + reported]).toEqual([0, ROUNDS])
-    expect(kept).toBeLessThan(ROUNDS - 5)
-  })
+  test.for(['poll', 'pollField'] as const)(
+    'a value in a reply that comes long after the deadline goes back: %s',
+    async handler => {
+      expect(await poll(on, 'deadline', 200, handler)).toEqual({ returned: 0, kept: ROUNDS, reported: 0 })
+    },
+  )
+  test.for(['work', 'passOn'] as const)(
+    'a value that the handler has used does not go back, and is reported: %s',
+    async handler => {
+      const { returned, kept, reported } = await poll(on, 'deadline', 200, handler)
+      expect([returned, kept + reported]).toEqual([0, ROUNDS])
+      expect(kept).toBeLessThan(ROUNDS - 5)
+    },
+  )
   test('a producer whose receiver is in a late reply is stopped', () =>
     simulateNodes(
       1,

@@ -280,7 +280,8 @@ export class Ask extends TimerNode implements Asker {
     if (this.#hooks?.onLateReply === undefined) this.core.channels.discardReply(value)
     if (this.#lateNumber < 0) return
     const { reportsLateReply, followers, lateNumber, onLateReply } = this.#hooks!
-    if (reportsLateReply && value !== undefined) void this.core.cancellations.returnLateReply(this, lateNumber, followers, value)
+    if (reportsLateReply && value !== undefined)
+      void this.core.cancellations.returnLateReply(this, lateNumber, followers, value)
     onLateReply?.(value)
   }
   #answeredLate(error: TroupeError | undefined): void {

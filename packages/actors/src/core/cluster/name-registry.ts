@@ -2,7 +2,7 @@
 // node whose main thread is not blocked.
 //
 // Invariants:
-// - A name has one entry.
+// - A name has one entry. An actor that has had the name loses it only to one that has answered that it is alive.
 // - A new registry starts empty, and reports a name as free only after every node has reported its names.
 // - If an entry may be stale, the registry probes its actor. The thread that hosts the actor claims the name again; a
 //   thread that finds the actor stopped releases the name.
@@ -43,6 +43,8 @@ export class NameRegistry {
   readonly #cleared = new Set<number>()
   /** The entries of lost threads that wait for their probe. One that a caller needs is probed at once. */
   readonly #unprobed = new Map<string, Entry>()
+  /** By key: a second actor that has had the name. It gets the entry when that is freed, unless it is told of its loss first. */
+  readonly #rivals = new Map<string, Entry & { hasLost?: true }>()
   /** In a cluster: the actors whose names have just been released. */
   readonly #released: NameTombstones
   #cancelReminder: (() => void) | undefined
@@ -57,6 +59,7 @@ export class NameRegistry {
     const { nodes, threadIds, peers } = this.#core
     for (const { claimer } of this.#entries.values()) this.#cleared.add(claimer)
     this.#entries.clear()
+    this.#rivals.clear()
     this.#unreported.clear()
     this.#cancelReminder?.()
     if (!isHere) return
@@ -109,9 +112,32 @@ export class NameRegistry {
         throw new NodeRefused(
           `the node of ${entry.address.id} is down, and not all other nodes know that yet; try again`,
         )
-      throw nameTaken(name, entry.address)
+      if (isNew) throw nameTaken(name, entry.address)
+      return this.#contest(key, entry.address, { name, address, claimer })
     }
     this.#entries.set(key, { name, address, claimer })
+  }
+  /** Asks whether `holder` is alive before `rival` loses its name. A blocked thread may report a holder that has stopped. */
+  #contest(key: string, holder: Address, rival: Entry & { hasLost?: true }): void {
+    const { calls } = this.#core
+    const known = this.#rivals.get(key)
+    if (known?.address.equals(rival.address) === false)
+      throw new NodeRefused(`it is not known yet which actor has the name '${rival.name}'; try again`)
+    if (known?.hasLost && this.#rivals.delete(key)) throw nameTaken(rival.name, holder)
+    if (known !== undefined) return
+    this.#rivals.set(key, rival)
+    void calls.hasEnded(holder).then(hasEnded => {
+      if (this.#rivals.get(key) !== rival) return
+      if (hasEnded) return this.release(rival.name, holder)
+      // The probe makes the rival claim again.
+      rival.hasLost = true
+      calls.named(rival.address, rival.name)
+    })
+  }
+  #free(key: string): void {
+    const rival = this.#rivals.get(key)
+    this.#entries.delete(key)
+    if (this.#rivals.delete(key)) this.passed(rival!.name, rival!.address, rival!.claimer, rival!.claimer)
   }
   /**
    * True if the node that holds a name is down. A registration from another incarnation of that node proves this, even
@@ -126,7 +152,8 @@ export class NameRegistry {
   release(name: string, address: Address): void {
     const key = keyOf(name, address)
     if (this.#core.threadIds.self !== '') this.#released.add(address.id)
-    if (this.#entries.get(key)?.address.equals(address) === true) this.#entries.delete(key)
+    if (this.#rivals.get(key)?.address.equals(address) === true) this.#rivals.delete(key)
+    if (this.#entries.get(key)?.address.equals(address) === true) this.#free(key)
   }
   /**
    * Records that a named actor moved from the process `from` to `to`. Probes it, as it may have moved on or stopped
@@ -162,7 +189,7 @@ export class NameRegistry {
       if (entry.claimer === thread || entry.isDoubtful) probed.set(key, entry)
       if (entry.claimer !== thread) continue
       if (hasReplacement || entry.isDoubtful) this.#entries.set(key, { ...entry, isDoubtful: true })
-      else this.#entries.delete(key)
+      else this.#free(key)
     }
     if (probed.size === 0) return
     // Defer the liveness probes: this thread's routing learns of the loss only after the name registry does.

@@ -38,6 +38,10 @@ interface LocalName {
   /** False until the name registry has confirmed the actor's first registration of the name. */
   isGranted: boolean
   firstClaim?: Promise<void>
+  /** When the actor came from another node, or was last found here. */
+  readonly since?: number
+  /** True while the actor's move to this process may still be undone. */
+  readonly isArriving?: true
   /** Set while the actor's thread is lost: the replacement thread that may revive the actor. */
   replacement?: number | undefined
 }
@@ -112,6 +116,13 @@ export class Names {
   /** Claims an actor's name again, after a liveness probe has found the actor on this thread. */
   confirm(name: string, address: Address): void {
     this.moved(name, address, this.#core.platform.thread)
+  }
+  /** Lists a name before its actor's old node forgets it, as this thread may be blocked before the actor runs here. */
+  arriving(name: string, address: Address): void {
+    const { calls, platform } = this.#core
+    keepNameAtHub(this.#core, name, address)
+    if (this.#isMain) this.arrivingBy(name, address, platform.now())
+    else calls.send(0, 'nameArriving', [name, refTo(address), platform.now()])
   }
   /** Updates a name after its actor has moved from another node to this thread, or from here to another node. */
   moved(name: string, address: Address, to: number): void {
@@ -232,17 +243,24 @@ export class Names {
       .call({ operation: 'release', args: [name, refTo(address)], here, isWanted })
       .then(ignore, ignore)
   }
+  arrivingBy(name: string, address: Address, at: number): void {
+    if (!this.#isOutdated(address, at))
+      this.#local.set(address.id, { name, address, isGranted: false, since: at, isArriving: true })
+  }
+  /** A main thread reads its lanes in turn, so it may have read of a later stop or move on another thread. */
+  #isOutdated({ id }: Address, at: number): boolean {
+    return this.#tombstones.isGoneSince(id, at) || (this.#local.get(id)?.since ?? -Infinity) > at
+  }
   /** On the main thread: updates a name whose actor moved into or out of this process, to thread `to`, at time `at`. */
   movedBy(name: string, address: Address, to: number, at: number): void {
-    // A main thread reads its lanes in turn, so it may have read of a later stop or departure on another thread.
-    if (this.#tombstones.isGoneSince(address.id, at)) return
+    if (this.#isOutdated(address, at)) return
     this.#forget(name, address)
     if (to >= FIRST_REMOTE_THREAD) {
       this.#tombstones.add(address.id, at)
       return void this.#transfer(name, address, to)
     }
     this.#transfers.delete(address.id)
-    const local: LocalName = { name, address, isGranted: true }
+    const local: LocalName = { name, address, isGranted: true, since: at }
     this.#local.set(address.id, local)
     if (!this.#localByKey.has(keyOf(name, address))) this.#grant(local)
     void this.#claimAgain(local)
@@ -283,6 +301,8 @@ export class Names {
     const left = this.#hostsRegistry ? granted.filter(local => !this.#tryRestore(local)) : granted
     for (let at = 0; at < left.length && isWanted(); at += REPORT_BATCH_SIZE)
       await Promise.all(left.slice(at, at + REPORT_BATCH_SIZE).map(local => this.#claimAgain(local)))
+    for (const { name, address, isArriving } of this.#local.values())
+      if (isArriving) void this.#transfer(name, address, 0)
     // A named actor that has just moved away may be listed by neither process, so wait until the registry knows of its
     // move.
     await Promise.all(this.#transfers.values())

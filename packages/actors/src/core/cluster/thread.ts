@@ -72,6 +72,7 @@ export type RegistryOperation = 'claim' | 'claimed' | 'find' | 'release' | 'name
 type ClusterNotice =
   | 'release'
   | 'reportNames'
+  | 'nameArriving'
   | 'vouch'
   | 'sendBarrier'
   | 'downHeard'

@@ -138,7 +138,9 @@ export class Backpressure {
   noteForward({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
     const key = keyIn(to, this.#core.platform.methods.text(method), argument)
     this.#noteSend(to, key)
-    this.#mark(markId(address, turn && keyIn(address, turn.method.name, turn.argument)), () => this.#pressureOf(to, key))
+    this.#mark(markId(address, turn && keyIn(address, turn.method.name, turn.argument)), () =>
+      this.#pressureOf(to, key),
+    )
   }
   /** Marks an actor, unless it has as high a pressure already. */
   #mark(actor: number, pressureNow: () => number): void {

@@ -356,7 +356,8 @@ export abstract class Messaging implements RefReceiver {
     const to = address.cell === undefined ? this.routes.of(address) : address
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired', argument)
-    if (this.platform.budget.words[IS_TIGHT] !== 0) this.backpressure.noteForward(owner as Cell, to, head >> METHOD_SHIFT, argument)
+    if (this.platform.budget.words[IS_TIGHT] !== 0)
+      this.backpressure.noteForward(owner as Cell, to, head >> METHOD_SHIFT, argument)
     this.#pass('forward', to, owner, head, from, argument, givenBytes)
   }
   /**

@@ -149,8 +149,9 @@ export class Arrivals {
     arrival.subscribers = numbersOf(value() as ThreadNumber[])
     core.checkpoints.arrived(arrival.cell, from < FIRST_REMOTE_THREAD ? undefined : from)
     // A partitioned node may undo its commit, so a copy from another node runs only after the source confirms.
-    if (from < FIRST_REMOTE_THREAD) this.#activate(route!, arrival)
-    else core.outbound.handoff(from, route!.address, moveFrame.ARRIVED, ticket, epoch, core.platform.thread)
+    if (from < FIRST_REMOTE_THREAD) return this.#activate(route!, arrival)
+    if (arrival.cell.extra?.name !== undefined) core.names.arriving(arrival.cell.extra.name, route!.address)
+    core.outbound.handoff(from, route!.address, moveFrame.ARRIVED, ticket, epoch, core.platform.thread)
   }
   /** Handles CONFIRMED: the source, on another node, knows that the commit has arrived. */
   confirmed(address: Address, from: number, ticket: number): void {

@@ -61,6 +61,7 @@ export interface MovingThread extends ClosingThread {
   readonly names: ClosingThread['names'] & {
     /** The thread that holds the name registry, as far as this thread knows. */
     readonly registryThread: number
+    arriving(name: string, address: Address): void
     /** Updates the registry after a named actor has moved from or to another node. */
     moved(name: string, address: Address, to: number): void
   }

@@ -36,7 +36,7 @@ const NAMES = [
   'probeCycle', 'breakCycle', 'passOver',
   'channelSenders',
   'leaseReport', 'earlierLeases',
-  'returnReply',
+  'returnReply', 'nameArriving',
 ] as const
 export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES

@@ -52,7 +52,9 @@ export const messageCalls = {
     core.cancellations.cancel(from, ...call),
   ),
   /** The sender's ask had ended when this reply came. Answers true if its values are back in their channels. */
-  returnReply: byAll(['whole', 'any'], (core, call: [number, unknown], from) => core.cancellations.takeBack(from, ...call)),
+  returnReply: byAll(['whole', 'any'], (core, call: [number, unknown], from) =>
+    core.cancellations.takeBack(from, ...call),
+  ),
   probeCycle: byAll(
     [{ items: ['ref', 'number', 'number'] }, { items: ['ref', 'text', queuedAsk, list('text')] }],
     (core, step: Step) => followProbes(core, [step]),

@@ -16,6 +16,9 @@ export const nameCalls = {
   release: byAll(['text', 'ref'], (core, [name, ref]: [string, ActorRef], from) =>
     core.names.releaseBy(name, ref.address, from),
   ),
+  nameArriving: byNode((core, [name, ref, at]: [string, ActorRef, number]) =>
+    core.names.arrivingBy(name, ref.address, at),
+  ),
   nameMoved: byNode((core, [name, ref, to, at]: [string, ActorRef, number, number]) =>
     core.names.movedBy(name, ref.address, to, at),
   ),

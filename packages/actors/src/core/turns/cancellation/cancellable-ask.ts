@@ -129,7 +129,10 @@ export class CancellableAsk extends TimerNode implements Asker {
   #takenValuesIn(reply: unknown): RepliedValue[] {
     if (this.#hasSent || this.#turn!.shields !== undefined) return []
     const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []
-    const fieldOf = new Map<unknown, string | undefined>(fields.map(([field, value]) => [value, field])).set(reply, undefined)
+    const fieldOf = new Map<unknown, string | undefined>(fields.map(([field, value]) => [value, field])).set(
+      reply,
+      undefined,
+    )
     if (!this.#taken.every(({ value }) => fieldOf.has(value))) return []
     return this.#taken.map(({ chan, value }) => ({ chan: new WeakRef(chan), field: fieldOf.get(value) }))
   }

@@ -159,7 +159,9 @@ export class Cancellations {
     const { calls, deadLetters, nodes, platform } = this.#core
     const offer = async (thread: number): Promise<unknown> => {
       if (thread === platform.thread) return this.takeBack(thread, number, reply)
-      return supports(nodes.releaseOf(thread), 'crossedReplies') && (await calls.ask(thread, 'returnReply', [number, reply]))
+      return (
+        supports(nodes.releaseOf(thread), 'crossedReplies') && (await calls.ask(thread, 'returnReply', [number, reply]))
+      )
     }
     const answers = await Promise.all(followers.map(thread => offer(thread).catch(() => false)))
     if (!answers.includes(true)) deadLetters.add(ask.target, ask.method, 'expired', undefined, ask.via?.userKey)
