@@ -28,7 +28,9 @@ export const album = behavior(import.meta, {
         () => 'cut',
       ),
     ),
+    size: takes(chunks(1_000), async (_ctx, parts) => (await Array.fromAsync(parts)).length),
   },
+  options: { size: { idempotent: true } },
 })
 export const sleeper = behavior(import.meta, {
   name: 'interrupted-sleeper',
@@ -62,7 +64,7 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
     system.on('log', ({ text }) => logged.push(text))
     onTestFinished(() => expect(logged).toEqual([]))
     const albums = await system.spawn(sharded(kind === 'plain' ? album : persistent(album)))
-    const api = gateway(system, { album: door(albums, { calls: ['add', 'tryAdd'], allow: anyone }) })
+    const api = gateway(system, { album: door(albums, { calls: ['add', 'tryAdd', 'size'], allow: anyone }) })
     return async (path: string, body: ReadableStream, more: Record<string, string> = {}): Promise<unknown> => {
       const headers = {
         'content-type': 'application/octet-stream',
@@ -77,22 +79,31 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
   }
   const RETRY = { 'troupe-again': '100' }
 
-  test('an upload runs again after a cut, and only a persistent actor takes the first chunks back', async () => {
+  /** What the retry of a cut upload gets. A plain actor has kept the changes of the first attempt. */
+  const retried = (reply: unknown): unknown => (kind === 'plain' ? 'status 409' : reply)
+
+  test('an upload runs again after a cut only if its actor has taken the first chunks back', async () => {
     const post = await open()
     expect(await post('add', bodyOf(2, 'cut'))).toBe('status 409')
-    const total = await post('add', bodyOf(3, 'whole'), RETRY)
-    expect(total).toEqual(kind === 'plain' ? expect.toSatisfy((chunks: number) => chunks > 3) : 3)
-    expect(await post('add', bodyOf(3, 'whole'), RETRY)).toBe(total)
+    for (let retries = 0; retries < 2; retries++) expect(await post('add', bodyOf(3, 'whole'), RETRY)).toBe(retried(3))
+    expect(await post('add', bodyOf(3, 'whole'))).toBe(retried(3))
+    const total = await post('add', bodyOf(1, 'whole'), { 'idempotency-key': '7654321-1234567-1234567-1234567' })
+    expect(total).toBe(kind === 'plain' ? 3 : 4)
   })
-  test('an upload is not remembered under its idempotency key if the handler has caught the cut', async () => {
+  test('an upload to an idempotent handler runs again after a cut', async () => {
+    const post = await open()
+    expect(await post('size', bodyOf(2, 'cut'))).toBe('status 409')
+    expect(await post('size', bodyOf(3, 'whole'), RETRY)).toBe(3)
+  })
+  test("a retry does not get the reply of a handler that has caught its file's cut", async () => {
     const post = await open()
     expect(await post('tryAdd', bodyOf(2, 'cut'))).toBe('cut')
-    expect(await post('tryAdd', bodyOf(3, 'whole'), RETRY)).toBe('whole')
+    expect(await post('tryAdd', bodyOf(3, 'whole'), RETRY)).toBe(retried('whole'))
   })
   test('an upload is confirmed as a tell only when it is whole', async () => {
     const post = await open()
     expect(await post('tryAdd?tell', bodyOf(2, 'cut'))).toBe('status 400')
-    expect(await post('tryAdd?tell', bodyOf(3, 'whole'), RETRY)).toBe('status 202')
+    expect(await post('tryAdd?tell', bodyOf(3, 'whole'), RETRY)).toBe(retried('status 202'))
   })
   test('an upload may outlast turnLimit while chunks come', async () => {
     const post = await open({ turnLimit: 1_000 })
@@ -183,7 +194,7 @@ test('api.dismiss during identify ends the feed of its user, and of no other', a
     return user(headers.get('authorization')!)
   }
   const api: {
-    dismiss(kind: typeof user, test: (name: string) => boolean): void
+    dismiss(kind: typeof user, test: (name: string) => boolean): unknown
     fetch(request: Request): Promise<Response>
   } = gateway(system, { room: door(await system.spawn(room, 1), { events: { said }, allow: user }) }, { identify })
   const firstLine = async (authorization: string): Promise<string> => {

@@ -65,7 +65,8 @@ export const desk = behavior(import.meta, {
     }),
     ran: ctx => ctx.state.ran,
   },
-  options: { ran: { readonly: true } },
+  // a cut ends `add` before it changes anything
+  options: { add: { idempotent: true }, ran: { readonly: true } },
 })
 
 /** `block` keeps later calls in the mailbox until `release` is closed. */

@@ -41,11 +41,30 @@ export function queryOf(args: readonly unknown[]): string {
 }
 
 /** Encodes an actor's key for a URL path. Slashes stay unescaped, because some servers reject `%2F`. */
-export function encodeKey(key: string): string {
-  if (/^$|(^|\/)\.\.?(\/|$)|\p{Cs}/u.test(key))
-    throw failure('invalid-call', `the key '${key}' cannot be part of a URL`, 'no')
-  return encodeURIComponent(key).replaceAll('%2F', '/')
+export const encodeKey = (key: string): string => encodeURIComponent(key).replaceAll('%2F', '/')
+
+/**
+ * Returns the path of an actor in a group. If a proxy could change the key there, the query has it too. If URLs or
+ * proxies would not pass it at all, only the query has it.
+ */
+export function pathOfKey(group: string, key: string): string {
+  if (/\p{Cs}/u.test(key)) throw failure('invalid-call', `the key '${key}' cannot be part of a URL`, 'no')
+  const exact = `?troupe-key=${encodeURIComponent(key)}`
+  const isFragile = /[/\\;%]/.test(key)
+  if (/^$|(^|[/\\])\.\.?([/\\]|$)|\0/.test(key) || (isFragile && exact.length > MAX_REPEATED_KEY_LENGTH))
+    return group + exact
+  return `${group}/${encodeKey(key)}${isFragile ? exact : ''}`
 }
+/** A longer key is sent only once, as proxies limit the length of a URL. */
+const MAX_REPEATED_KEY_LENGTH = 2_000
+
+/** Appends a name to the path of an actor. Both may have a query. */
+export function pathBelow(actor: string, name: string): string {
+  const [path, query] = actor.split('?')
+  return withQuery(`${path}/${name}`, query)
+}
+const withQuery = (path: string, query: string | undefined): string =>
+  query ? path + (path.includes('?') ? '&' : '?') + query : path
 
 /** Makes the call and resolves with its reply. The deadline counts from `startedAt`, a `performance.now()` value. */
 export async function call(
@@ -64,7 +83,7 @@ export async function call(
   const key = encodeURIComponent(idempotencyKey || newId())
   const headers = (): Record<string, string> => headersOf(key, waitMs())
   const onPause: OnPause = ticket => resume(requests, path, ticket as string, ended)
-  const target = query ? path + (path.includes('?') ? '&' : '?') + query : path
+  const target = withQuery(path, query)
   let ran: Ran = 'no'
   const age = stopwatchFrom(startedAt)
   try {

@@ -81,7 +81,7 @@ export interface Remote<Calls, Reads extends keyof Calls, Events> {
 /** A client's handle to a group of actors behind a gateway. */
 export interface Remotes<Calls, Reads extends keyof Calls, Events> {
   /**
-   * Returns the actor of this key. If the key cannot be part of a URL, each call and feed fails with `invalid-call`.
+   * Returns the actor of this key. Throws `invalid-call` if it has half a surrogate pair.
    */
   at(key: string): Remote<Calls, Reads, Events>
 }

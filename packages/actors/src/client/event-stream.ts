@@ -48,7 +48,10 @@ const END_OF_STREAM = { value: undefined }
  * Yields the events of a response, and reads no faster than the consumer takes them. Ends without an error when the
  * response ends, is cut off, or is idle for IDLE_TIMEOUT_MS or the time in its header `troupe-idle`.
  */
-export async function* eventsOf({ body, headers }: Response): AsyncGenerator<StreamEvent, void, undefined> {
+export async function* eventsOf(
+  { body, headers }: Response,
+  onBytes?: () => void,
+): AsyncGenerator<StreamEvent, void, undefined> {
   const idleMs = Number(headers.get('troupe-idle')) || IDLE_TIMEOUT_MS
   const read = eventReader()
   const reader = body!.getReader()
@@ -59,6 +62,7 @@ export async function* eventsOf({ body, headers }: Response): AsyncGenerator<Str
       const { value } = await reader.read().catch(() => END_OF_STREAM)
       clearTimeout(idleTimer)
       if (value === undefined) return
+      onBytes?.()
       yield* read(value)
     }
   } finally {

@@ -12,7 +12,7 @@
 import { newId } from './call.ts'
 import type { FeedState, Problem, Stop } from './door-types.ts'
 import { eventsOf, IDLE_TIMEOUT_MS } from './event-stream.ts'
-import { type CallError, failureOf } from './failure.ts'
+import { type CallError, failure, failureOf } from './failure.ts'
 import { type Feed, scheduleRetry } from './feed.ts'
 import { ALL_FEEDS, type ClientOptions, type Requests } from './requests.ts'
 import { SocketCalls } from './socket-calls.ts'
@@ -56,6 +56,8 @@ const SOCKET_RETRY_MS = 1_000
 const HANDSHAKE_TIMEOUT_MS = 5_000
 /** How long feeds wait for a WebSocket before an event stream carries them. By default, Vite's proxy opens none. */
 const SLOW_HANDSHAKE_MS = 300
+/** While feeds start, a gateway sends something every 2 s. So a longer silence means that a proxy holds it back. */
+const BUFFERED_AFTER_MS = 5_000
 
 export class Feeds {
   readonly #requests: Requests
@@ -198,10 +200,30 @@ export class Feeds {
     }
     const body = JSON.stringify(this.#all(isOpen).map(feed => subscriptionOf(feed)))
     const timer = setTimeout(onTimeout, IDLE_TIMEOUT_MS)
+    const onBytes = this.#watchForBuffering(signal)
     const response = await this.#requests
       .send(ALL_FEEDS, { method: 'POST', headers, body, signal })
       .finally(() => clearTimeout(timer))
-    for await (const { data } of eventsOf(response)) if (data !== undefined && !signal.aborted) this.#receive(data)
+    for await (const { data } of eventsOf(response, onBytes))
+      if (data !== undefined && !signal.aborted) this.#receive(data)
+  }
+  /** Reports to the feeds of a stream if it stalls before they start, while the gateway answers. Call the result on progress. */
+  #watchForBuffering(signal: AbortSignal): () => void {
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const starting = (): Feed[] => this.#all(feed => isOpen(feed) && feed.liveSince === undefined)
+    const report = async (): Promise<void> => {
+      const fired = timer
+      if (starting().length === 0 || !(await this.#requests.probe(signal).catch(() => false)) || fired !== timer) return
+      const detail = `a proxy buffers the feeds of ${this.#requests.url}: turn that off, or let WebSockets pass`
+      for (const feed of starting()) feed.problem(failure('buffered', detail))
+    }
+    const restart = (): void => {
+      clearTimeout(timer)
+      timer = signal.aborted ? undefined : setTimeout(() => void report(), BUFFERED_AFTER_MS)
+    }
+    signal.addEventListener('abort', restart)
+    restart()
+    return restart
   }
 
   /** Resolves when the WebSocket ends. Rejects if it never carried a message. */

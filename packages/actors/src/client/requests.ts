@@ -197,7 +197,7 @@ export class Requests {
 
   /** Returns the session header of a request, and the function that records the token of its response. */
   #sessionOf(path: string): [header: Record<string, string>, onSession: (token: string) => void] {
-    const actor = path.slice(0, path.lastIndexOf('/'))
+    const actor = path.slice(0, path.lastIndexOf('/')) + (/troupe-key=[^&]*/.exec(path)?.[0] ?? '')
     const sentToken = this.#sessions.get(actor) ?? ''
     const onSession = (token: string): void => {
       const all = [token, this.#sessions.get(actor)?.replace(sentToken, '')]

@@ -201,7 +201,7 @@ export class OpenGateway implements ObservedGateway {
     if (socket) closeIfBodyPending(nodeRequest, socket, answer)
     // a server discards an unread body, but not the rest of a partly read one
     else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
-    if (request.method !== 'HEAD') return responseOf(answer, request.signal)
+    if (request.method !== 'HEAD') return responseOf(answer, incoming.signal())
     discardBody(answer.body)
     return responseOf({ ...answer, body: undefined }, request.signal)
   }
@@ -222,7 +222,7 @@ export class OpenGateway implements ObservedGateway {
       sockets: this.#sockets,
       middleware: this.#middleware,
       isOwnServer: server => this.servers.has(server),
-      maxMessageBytes: this.#limiter.limits.body,
+      maxMessageBytes: this.#limiter.maxMessageBytes,
       serves: path => this.#serves(path),
       isClosing: request => this.#isClosing(request),
     }))

@@ -321,6 +321,8 @@ addTraits({ ...(clusters as unknown as BehaviorValue)[source], handlers: [], tra
 /** Returns a ref to the actor that another cluster exposes under the name `door`. Rejects if it is not exposed now. */
 export async function lookup(by: Sends, cluster: string, b: AnyBehavior, door: string, key?: string): Promise<AnyRef> {
   if (!/^[\w-]+$/.test(door)) throw new InvalidCall(`remote: '${door}' is not the name of a door`)
+  if (key !== undefined && /^$|(^|\/)\.\.?(\/|$)|\p{Cs}/u.test(key))
+    throw new InvalidCall(`remote: the key '${key}' cannot be part of a URL`)
   const actor = [cluster, door, ...(key === undefined ? [] : [encodeKey(key)])].join('/')
   const ref = keyed(by, b, clusters, GROUP).at(actor)
   await (ref as unknown as ActorRef).askUnknown(CHECK_DOOR, [])

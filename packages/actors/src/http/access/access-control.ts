@@ -56,7 +56,7 @@ export function resolveRoute(doors: ReadonlyMap<string, OpenDoor>, path: string,
   const event = door.events.get(last)
   if (handler === undefined && event === undefined) throw notFound()
   const keyInPath = door.isKeyed ? rest.join('/') : undefined
-  if (keyInPath === '' || (keyInPath === undefined && rest.length > 0)) throw notFound()
+  if (door.isKeyed !== rest.length > 0) throw notFound()
   const key = door.key === undefined ? keyInPath : keyOfCaller(door, who)
   const access: Knock = { door: name, key, name: last }
   if (!door.allow.some(rule => ruleAllows(rule, who, access)))

@@ -14,6 +14,8 @@ import { ActorQuota } from './actor-quota.ts'
 import { callerAddress, certainAddress, networkOf } from './address.ts'
 import { Dismissals, dismissed, DismissalWatch } from './dismissals.ts'
 import { isRandomKey } from '../calls/idempotency.ts'
+import { KEY_PARAMETER, refuseAmbiguousKey, withExactKey } from './exact-key.ts'
+import { canonicalPath } from './canonical-path.ts'
 import type { OpenDoor } from '../door.ts'
 import { resolveRoute, IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
 import type { GatewayOptions } from '../gateway-options.ts'
@@ -87,18 +89,18 @@ export class Admission {
     this.#warn = warn
   }
 
-  /** Returns the path relative to the base, still percent-encoded, and the query. Throws Denied. */
+  /** Returns the path relative to the base, percent-encoded and with the exact key, and the query. Throws Denied. */
   pathOf({ target }: Pick<Incoming, 'target'>): [path: string, query: string | undefined] {
     const queryStart = target.indexOf('?')
     const path = queryStart < 0 ? target : target.slice(0, queryStart)
     const base = this.#base
     if (!path.startsWith(base) || (path.length > base.length && path[base.length] !== '/')) throw notFound()
-    if (path.length > MAX_PATH_LENGTH)
-      throw new Denied(414, 'uri-too-long', `the path has more than ${MAX_PATH_LENGTH} characters`)
     if (DOT_SEGMENT.test(path) || NOT_IN_PATH.test(path))
       throw new Denied(400, 'bad-request', 'the path is not a valid URL path')
-    const below = path.slice(base.length + 1)
     const query = queryStart < 0 ? undefined : target.slice(queryStart + 1)
+    const below = withExactKey(path.slice(base.length + 1), query)
+    if (base.length + 1 + below.length > MAX_PATH_LENGTH)
+      throw new Denied(414, 'uri-too-long', `the path has more than ${MAX_PATH_LENGTH} characters`)
     return [target.length > MAX_SHARED_TARGET_LENGTH ? structuredClone(below) : below, query]
   }
 
@@ -114,7 +116,7 @@ export class Admission {
   async identify(incoming: Incoming): Promise<IdentifiedCaller> {
     if (this.isClosing) throw closingDown()
     if (this.#options.identify === undefined) return ANONYMOUS
-    const request = (incoming.passed ?? incoming).request()
+    const request = this.#requestOf(incoming)
     const dismissals = this.dismissals.watch()
     let who: Identity | Response | undefined
     try {
@@ -143,6 +145,7 @@ export class Admission {
     try {
       if (this.isClosing) throw closingDown()
       const [path, query] = this.pathOf(incoming)
+      refuseAmbiguousKey(incoming, path)
       const who = caller.identity
       const { name, door, key, handler, event, ref } = resolveRoute(this.#doors, path, who)
       const limitKey = caller.json ?? this.#networkOf(incoming)
@@ -186,8 +189,15 @@ export class Admission {
       if (found instanceof Response) throw refusalOf(found.status)
       return keyOf([found]) === keyOf([who]) && resolveRoute(this.#doors, this.pathOf(incoming)[0], who) !== undefined
     }
-    const found = this.#callIdentify(incoming, (incoming.passed ?? incoming).request())
+    const found = this.#callIdentify(incoming, this.#requestOf(incoming))
     return isPromise(found) ? Promise.resolve(found).then(judge) : judge(found)
+  }
+  /** Builds the Request for `identify`. Its path has the exact key. */
+  #requestOf(incoming: Incoming): Request {
+    const request = (incoming.passed ?? incoming).request()
+    if (incoming.passed !== undefined || !incoming.target.includes(KEY_PARAMETER)) return request
+    const [path, query = ''] = this.pathOf(incoming)
+    return new Request(new URL(`${this.#base}/${canonicalPath(path)}?${query}`, request.url), request)
   }
   #callIdentify(incoming: Incoming, request: Request): ReturnType<NonNullable<GatewayOptions['identify']>> {
     const identify = this.#options.identify!

@@ -1,13 +1,13 @@
 // The canonical path of a call or a feed: the one of its many spellings on which an application mounts its middleware.
 // Frameworks differ in which spellings they treat as one, so the gateway cannot rely on any other.
 //
-// Invariant: two paths have the same canonical path only if they name the same door, key and handler, and the paths
-// that Troupe's client sends are canonical.
+// Invariant: two paths have the same canonical path only if they name the same door, key and handler, and Troupe's
+// client sends the canonical path unless only its query can hold the key.
 import { unescape } from 'node:querystring'
 import { decodeSegment } from './access-control.ts'
 
-/** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. */
-export const UNUSUAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))/
+/** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. Or it names an exact key. */
+export const UNUSUAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))|troupe-key/
 /** An escaped slash in a key that is not beside `.` or `..`, which a URL would resolve. */
 const HARMLESS_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
 /** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */
@@ -18,7 +18,12 @@ export function canonicalPath(path: string): string {
   const [door, ...key] = path.split('/').map(part => encodeURIComponent(decodeSegment(part).toWellFormed()))
   const name = key.pop()?.replaceAll(NAME_ESCAPES, decodeURIComponent)
   if (name === undefined) return door!
-  return key.length === 0 ? `${door}/${name}` : `${door}/${key.join('%2F').replaceAll(HARMLESS_SLASH, '/')}/${name}`
+  if (key.length === 0) return `${door}/${name}`
+  // no URL can have the keys '', '.' and '..' as a segment, and no other key has a plain `@`
+  return `${door}/${key
+    .join('%2F')
+    .replaceAll(HARMLESS_SLASH, '/')
+    .replace(/^\.{0,2}$/, '@$&')}/${name}`
 }
 
 /** Returns a spelling of a canonical path without `//`: the slashes of its key that would form one are escaped. */
@@ -29,10 +34,10 @@ export function withoutDoubleSlashes(path: string): string {
 
 /**
  * Returns the path at which the application has mounted the gateway. It is longer than `base` if the framework strips
- * a prefix. `url` is the request's as the server got it, and `path` its part below the base.
+ * a prefix. `url` is the request's as the server got it, and `target` as the gateway got it.
  */
-export function mountPathOf(url: string, path: string, base: string): string {
-  const whole = pathOfUrl(url)
+export function mountPathOf(url: string, target: string, base: string): string {
+  const [whole, path] = [pathOfUrl(url), pathOfUrl(target).slice(base.length + 1)]
   if (!whole.endsWith(`/${path}`)) return base
   const prefix = whole.slice(0, whole.length - path.length)
   if (prefix === `${base}/`) return base

@@ -64,6 +64,12 @@ const MAX_CALLERS = 100_000
 
 export class Limiter {
   readonly limits: Required<Limits>
+  /** How many calls one caller may make at once. At least one, or a rate below 0.5 would never allow any. */
+  readonly #burst: number
+  /** The largest list of feeds, or message of a WebSocket. A low `limits.body` must leave room for their envelopes. */
+  readonly maxMessageBytes: number
+  /** How many feeds and calls may share a connection. A high `limits.feeds` must fit, with room for calls. */
+  readonly maxPerConnection: number
   readonly #callers = new Map<string, CallerUsage>()
   readonly #unknown: CallerUsage = { tokens: 0, refilledAt: 0, keys: undefined, keysSince: 0 }
   /** The number of calls that wait for their reply. */
@@ -77,6 +83,10 @@ export class Limiter {
     // No comparison with undefined is true, so such a limit would let everything pass.
     const given = Object.entries(limits).filter(([, limit]) => limit !== undefined)
     this.limits = { ...DEFAULT_LIMITS, ...Object.fromEntries(given) }
+    this.#burst = Math.max(1, 2 * this.limits.rate)
+    // `ws` takes its limit as an integer of 32 bits
+    this.maxMessageBytes = Math.min(Math.max(this.limits.body, 2 ** 16), 2 ** 31 - 1)
+    this.maxPerConnection = Math.max(1_000, 2 * Math.min(...this.limits.feeds))
     this.countFeed = openCounter('feeds', this.limits.feeds, 'no')
     this.countStream = openCounter('streams', this.limits.streams, 'yes')
   }
@@ -92,7 +102,7 @@ export class Limiter {
     if (callerKey === undefined || (rate === Infinity && key === undefined)) return
     const now = performance.now()
     const caller = this.#usageOf(callerKey, now)
-    caller.tokens = Math.min(2 * rate, caller.tokens + ((now - caller.refilledAt) / 1_000) * rate)
+    caller.tokens = Math.min(this.#burst, caller.tokens + ((now - caller.refilledAt) / 1_000) * rate)
     caller.refilledAt = now
     if (caller.tokens < 1) throw tooMany(`${rate} calls a second are the limit`, Math.ceil(1 / rate))
     caller.tokens--
@@ -124,7 +134,7 @@ export class Limiter {
     if (now - this.#sweptAt > MINUTE_MS || this.#callers.size >= MAX_CALLERS) this.#sweep(now)
     let caller = this.#callers.get(callerKey)
     if (caller === undefined) {
-      caller = { tokens: 2 * this.limits.rate, refilledAt: now, keys: undefined, keysSince: 0 }
+      caller = { tokens: this.#burst, refilledAt: now, keys: undefined, keysSince: 0 }
       this.#callers.set(callerKey, caller)
     }
     return caller
@@ -134,7 +144,8 @@ export class Limiter {
     // a full table evicts a tenth of its entries, or each new caller would cost a sweep
     const keep = this.#callers.size >= MAX_CALLERS ? 0.9 * MAX_CALLERS : MAX_CALLERS
     for (const [callerKey, { refilledAt }] of this.#callers) {
-      if (now - refilledAt > MINUTE_MS || this.#callers.size > keep) this.#callers.delete(callerKey)
+      if (now - refilledAt > Math.max(MINUTE_MS, 1_000 / this.limits.rate) || this.#callers.size > keep)
+        this.#callers.delete(callerKey)
     }
   }
 }

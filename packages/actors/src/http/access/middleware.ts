@@ -102,7 +102,7 @@ export class MiddlewareChecks {
     if (incoming.isMessage === true || incoming.isLocal === true) return false
     const url = urlOf(incoming)
     if (!UNUSUAL_URL.test(url) && (url === incoming.target || !UNUSUAL_URL.test(incoming.target))) return false
-    if (pathOfUrl(url) === `${mountPathOf(url, path, this.#deps.base)}/${canonicalPath(path)}`) return false
+    if (pathOfUrl(url) === `${mountPathOf(url, incoming.target, this.#deps.base)}/${canonicalPath(path)}`) return false
     return !isFromOtherRoute(url, path)
   }
   /**
@@ -111,7 +111,7 @@ export class MiddlewareChecks {
    */
   async passRespelled(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer | undefined> {
     const canonical = canonicalPath(path)
-    const route = this.#routeOf(incoming, path)
+    const route = this.#routeOf(incoming)
     if (route === 'own') return undefined
     if (route !== 'unknown') {
       const passed = await within(RESPELLED_TIMEOUT_MS, this.#pass(route, { method: incoming.method, path: canonical }))
@@ -119,7 +119,8 @@ export class MiddlewareChecks {
       this.#warnOfSilence()
     }
     // the location is relative, as the framework may have stripped a prefix
-    const location = `./${'../'.repeat(path.split('/').length - 1)}${canonical}${query ? `?${query}` : ''}`
+    const depth = pathOfUrl(incoming.target).slice(this.#deps.base.length).split('/').length - 2
+    const location = `./${'../'.repeat(depth)}${canonical}${query ? `?${query}` : ''}`
     const body = `write this path as ${canonical}, with its key as encodeURIComponent gives it\n`
     return { status: 308, headers: { location, 'content-type': 'text/plain' }, body }
   }
@@ -131,9 +132,9 @@ export class MiddlewareChecks {
     const passed = await this.#pass(route, { method: 'GET', path, subject: 'a WebSocket', isUpgrade: true })
     return { ...passed, check: this.#checkOfMessages(route) }
   }
-  /** Returns the check for the feeds of an event stream at `path`, or undefined if they need none. Throws Denied. */
-  forStream(incoming: Incoming, path: string): MessageCheck | undefined {
-    const route = this.#routeOf(incoming, path)
+  /** Returns the check for the feeds of an event stream, or undefined if they need none. Throws Denied. */
+  forStream(incoming: Incoming): MessageCheck | undefined {
+    const route = this.#routeOf(incoming)
     if (typeof route !== 'string') return this.#checkOfMessages(route)
     if (route === 'own' || !isFromNetwork(incoming)) return undefined
     // a marked request has no carrier only if its caller has left
@@ -150,7 +151,7 @@ export class MiddlewareChecks {
   /** Passes an admitted call once more. Resolves with undefined if there is no middleware to ask. Rejects with Denied. */
   async passAgain(incoming: Incoming): Promise<Incoming | undefined> {
     const [path, query] = this.#deps.pathOf(incoming.target)
-    const route = this.#routeOf(incoming, path)
+    const route = this.#routeOf(incoming)
     if (typeof route === 'string') return undefined
     // the route has the query of a request, but not that of a message
     const copy = { method: 'POST', path: canonicalPath(path), query: incoming.isMessage === true ? query : undefined }
@@ -158,7 +159,7 @@ export class MiddlewareChecks {
   }
 
   /** Returns 'own' if no middleware stands before the gateway, and 'unknown' if the application is out of reach. */
-  #routeOf(incoming: Incoming, path: string): Route | 'own' | 'unknown' {
+  #routeOf(incoming: Incoming): Route | 'own' | 'unknown' {
     if (incoming.isLocal === true) return 'own'
     const carrier = carrierOf(incoming)
     const server = (carrier?.socket as { server?: Server } | undefined)?.server
@@ -171,7 +172,7 @@ export class MiddlewareChecks {
     const url = urlOf(incoming)
     return {
       send,
-      mountPath: mountPathOf(url, path, this.#deps.base),
+      mountPath: mountPathOf(url, incoming.target, this.#deps.base),
       query: queryOfUrl(url),
       address: incoming.address,
     }

@@ -4,7 +4,8 @@
 // - Nothing runs, and no answer is replayed, before the door's `enter` has admitted the caller.
 // - A call counts as waiting from its start to its response.
 // - A streamed upload is abandoned when its call fails.
-// - A call whose body is incomplete leaves no answer for its retries, and is never confirmed as a tell.
+// - A call whose body is incomplete is never confirmed as a tell. Its handler runs again for a retry only if it is
+//   idempotent, or its actor is persistent, and so has rolled back.
 import { hash } from 'node:crypto'
 import type { Problem } from '../../client/door-types.ts'
 import type { CallKey } from '../../core/actors/call.ts'
@@ -110,20 +111,26 @@ export class Calls {
     if (reportedAge === undefined) this.#idempotency.expect(id)
     const input = await this.#read(incoming, request, true)
     const callKey = this.#keys.of(ref, scope, isIdempotent ? undefined : age, input.digest.value)
+    const mayRunTwice = isIdempotent || protocolOf(ref).isPersistent
     const run = async (mayHaveRun: boolean): Promise<CallOutcome> => {
       const isKnownOnly = callKey !== undefined && mayHaveRun && !isIdempotent
       try {
         const answer = await this.#call(incoming, request, input, isKnownOnly ? { ...callKey, age: Infinity } : callKey)
         return input.upload?.failure
-          ? { answer, isFinal: false, isIncomplete: true }
+          ? { answer, isFinal: !mayRunTwice, isIncomplete: true }
           : { answer, isFinal: true, hasRun: true }
       } catch (error) {
         const problem = this.#problem(callKey === undefined ? error : asDenied(error))
         // a handler may refuse a file without reading it, and that is an answer
         const isRefused = error instanceof Refusal && error.ran === 'yes'
         const isInterrupted = input.upload?.isComplete === false && !isRefused && problem.ran !== 'no' && !isKnownOnly
-        if (isInterrupted || input.upload?.failure !== undefined)
-          return { answer: problemAnswer(problem), isFinal: false, isIncomplete: true }
+        // the gateway's own errors say that the call has not run, but the handler may have got a part of the file
+        const isCut =
+          error === input.upload?.failure || (isTell && problem.code === 'dismissed' && input.upload !== undefined)
+        if (isInterrupted || isCut || input.upload?.failure !== undefined) {
+          const isFinal = !mayRunTwice && (isCut || problem.ran !== 'no')
+          return { answer: problemAnswer(problem), isFinal, isIncomplete: true }
+        }
         // an unknown outcome is not cached if the actor deduplicates calls, because a retry may learn the real one
         const isFinal = problem.ran === 'yes' || (problem.ran === 'unknown' && callKey === undefined)
         return { answer: problemAnswer(problem), isFinal, hasRun: problem.ran === 'yes' }

@@ -3,7 +3,8 @@
 //
 // Invariants:
 // - A key belongs to one caller, one handler and one body. An ask and a tell with one key are one call.
-// - A call that has not run is forgotten, so that it can be retried. So is one whose body was cut off.
+// - A call that has not run is forgotten, so that it can be retried. So is one whose body was cut off, unless its
+//   handler may have changed a state that is not rolled back.
 // - No key is forgotten early. When no more keys fit, new ones are refused.
 // - A retry whose first attempt has not come here may have run at another gateway, or before a restart, so it is in doubt. Only
 //   replicated and persistent actors can resolve that (keys.ts).
@@ -122,8 +123,9 @@ export class Idempotency {
   async #replay(call: KeyedCall, known: Entry): Promise<HttpAnswer> {
     const first = (hasReply: boolean): KeyHistory['first'] => ({ digest: known.digest.value, hasReply })
     decide(call, first(true))
-    const { answer, hasRun = false, isIncomplete } = await known.outcome
-    if (isIncomplete === true) return await this.once(call)
+    const { answer, hasRun = false, isIncomplete, isFinal } = await known.outcome
+    if (isIncomplete === true && !isFinal) return await this.once(call)
+    if (isIncomplete === true) return await call.input.skip().then(() => Promise.reject(ranInPart()))
     const isReplyLost = !call.isTell && hasRun && known.isTell === true
     if (isReplyLost && !call.isSafe) throw ranAsTell()
     const hasReply = call.isTell === true || !(isReplyLost || isStream(answer.body))
@@ -150,7 +152,7 @@ export class Idempotency {
       if (isFinal) this.#recordSize(id, entry, answer)
       else this.#remove(id)
       // an unsafe retry runs only after a cut, and if it is turned away, the next one may run too
-      if (isIncomplete === true || (!isFinal && call.isRepeat && !call.isSafe)) this.expect(id)
+      if (!isFinal && (isIncomplete === true || (call.isRepeat && !call.isSafe))) this.expect(id)
     }
     return copyOf(answer)
   }
@@ -211,5 +213,7 @@ const alreadyStreamed = (): Denied =>
   new Denied(409, 'already-streamed', 'this call has run, and its reply was a stream, which can be read only once', {
     ran: 'yes',
   })
+const ranInPart = (): Denied =>
+  new Denied(409, 'interrupted', 'the file was cut off, and its handler has run with a part of it', { ran: 'yes' })
 const ranAsTell = (): Denied =>
   new Denied(409, 'in-doubt', 'this call has run as a tell, so its reply is not kept', { ran: 'yes' })

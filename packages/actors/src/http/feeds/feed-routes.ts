@@ -23,6 +23,8 @@ export const ALL_FEEDS = 'all.feeds'
 /** How often a page on localhost gets a heartbeat, and after how much silence it reconnects. */
 const LOCAL_HEARTBEAT_INTERVAL_MS = 500
 const LOCAL_IDLE_TIMEOUT_MS = 3_000
+/** How often a shared stream gets a heartbeat until each of its feeds has had a message. */
+const STARTING_HEARTBEAT_INTERVAL_MS = 1_000
 
 /** What the HTTP routes for feeds (clients' live subscriptions) need from their gateway. */
 export interface FeedDeps {
@@ -73,8 +75,9 @@ export class FeedRoutes {
   /** Serves several subscriptions in one response of server-sent events. */
   async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
     const caller = await this.identify(incoming)
-    const check = this.#deps.middleware.forStream(incoming, ALL_FEEDS)
-    const subscriptions = parseSubscriptions(parseBody(await incoming.read(this.#deps.limiter.limits.body)))
+    const check = this.#deps.middleware.forStream(incoming)
+    const { maxMessageBytes, maxPerConnection } = this.#deps.limiter
+    const subscriptions = parseSubscriptions(parseBody(await incoming.read(maxMessageBytes)), maxPerConnection)
     const sink = new EventSink(HEARTBEAT)
     this.#deps.feeds.addSink(sink, incoming.header('troupe-line'))
     const closed = new AbortController()
@@ -83,11 +86,16 @@ export class FeedRoutes {
     // response could stay open for ever
     let open = subscriptions.length
     if (open === 0) sink.end()
+    // a client whose feeds start slowly would take silence for a proxy that buffers
+    const starting = new Set(subscriptions)
+    const beats = setInterval(() => sink.sendHeartbeat(), STARTING_HEARTBEAT_INTERVAL_MS).unref()
+    sink.onEnd(() => clearInterval(beats))
     // the limit on a caller's feeds also bounds the copies that one request can cause
     const isCounted = caller.json !== undefined || this.#deps.admission.addressOf(incoming) !== undefined
     const maxChecked = isCounted ? this.#deps.limiter.limits.feeds[0] : Infinity
     for (const [index, subscription] of subscriptions.entries()) {
       const send = (message: FeedMessage): void => {
+        if (starting.delete(subscription) && starting.size === 0) clearInterval(beats)
         const text = `data: ${numberedText(subscription.of, message)}\n\n`
         if (message.isAnswer === true) sink.pushAnswer(text, send)
         else sink.push(text)

@@ -223,7 +223,7 @@ export class GatewayFeeds {
 function startPositionOf({ query }: AuthorizedRequest, incoming: Incoming): ResumePoint {
   const last = incoming.header('last-event-id')
   if (last !== undefined && last !== '') return last
-  const past = Number(query?.get('past') ?? 0)
+  const past = Math.min(Number(query?.get('past') ?? 0), Number.MAX_SAFE_INTEGER)
   if (Number.isInteger(past) && past >= 0) return past
   throw new Denied(400, 'bad-request', 'past must be a whole number: how many events to begin with')
 }

@@ -33,7 +33,6 @@ const HEADERS = new Set([
   'troupe-again',
   'troupe-session',
 ])
-const MAX_FEEDS_PER_STREAM = 1_000
 
 /** Parses one message of a WebSocket. One without a path adds credit to its request, or else cancels it. Throws Denied. */
 export function parseRequestMessage(
@@ -58,9 +57,8 @@ export function parseRequestMessage(
   return { of: of as number, path, headers: headers as Record<string, string>, ...optional }
 }
 /** Parses the list of feeds that a client requests on one event stream. Throws Denied. */
-export function parseSubscriptions(list: unknown): readonly RequestMessageWire[] {
-  if (!Array.isArray(list) || list.length > MAX_FEEDS_PER_STREAM)
-    throw badRequest(`this is a list of at most ${MAX_FEEDS_PER_STREAM} feeds`)
+export function parseSubscriptions(list: unknown, maxFeeds: number): readonly RequestMessageWire[] {
+  if (!Array.isArray(list) || list.length > maxFeeds) throw badRequest(`this is a list of at most ${maxFeeds} feeds`)
   return list.map(item => {
     const request = parseRequestMessage(item)
     if (request.path === undefined || request.args !== undefined)

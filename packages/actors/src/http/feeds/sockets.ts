@@ -27,8 +27,6 @@ import { TextFrames } from './text-frames.ts'
 /** The WebSocket close code for a message that violates the protocol. */
 const CLOSE_POLICY_VIOLATION = 1008
 const PING_INTERVAL_MS = 20_000
-/** The maximum subscriptions and calls open on one WebSocket, including those that still await authentication. */
-const MAX_OPEN = 1_000
 /** A timer that is set for longer fires at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
@@ -93,7 +91,8 @@ export class Sockets {
         socket.close(CLOSE_POLICY_VIOLATION, closeReason(error))
       }
     })
-    sink.push(`{"offer":"${this.#deps.offer()}","maxBytes":${this.#deps.limiter.limits.body}}`)
+    const { limits, maxMessageBytes } = this.#deps.limiter
+    sink.push(JSON.stringify({ offer: this.#deps.offer(), maxBytes: Math.min(limits.body, maxMessageBytes) }))
     void writer.run()
   }
 
@@ -125,8 +124,9 @@ export class Sockets {
     // after `again` for all feeds, a client may repeat their numbers while a call keeps the connection open
     if (before !== undefined && !sink.isEnding) throw new TypeError(`the number ${of} is taken`)
     before?.cancel()
-    if (open.size >= MAX_OPEN) {
-      const detail = `${MAX_OPEN} feeds and calls on one WebSocket are the limit`
+    const { maxPerConnection } = this.#deps.limiter
+    if (open.size >= maxPerConnection) {
+      const detail = `${maxPerConnection} feeds and calls on one WebSocket are the limit`
       const data = this.#deps.problemJson(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
       return sink.push(numberedText(of, { event: 'problem', data }))
     }

@@ -1,0 +1,51 @@
+// The key of a request that may have passed a proxy which normalizes paths. nginx merges the slashes of `a//b` if
+// `proxy_pass` has a path, and URLs resolve `..`. Queries stay as they are, so `?troupe-key=` names the exact key.
+//
+// Invariants:
+// - The parameter never leads to an unrelated actor: the path has no key, or one that differs only in its slashes.
+// - The gateway goes on with the path that has the exact key, so that middleware and `identify` see that one.
+import type { Incoming } from '../incoming.ts'
+import { Denied, notFound } from '../problem.ts'
+import { decodeSegment } from './access-control.ts'
+import { canonicalPath } from './canonical-path.ts'
+
+export const KEY_PARAMETER = 'troupe-key'
+const IN_QUERY = /(?:^|&)troupe-key=([^&]*)/
+/** Matches a path that has nothing in the place of its key, as after `/cart/${id}/items` with an empty id. */
+const EMPTY_KEY = /^[^/]*\/\/[^/]*$/
+/** Matches a character that Troupe's clients escape in a key, and that a decoding proxy does not. */
+const DECODED = /[$&+,:;=@[\]]/
+
+const withoutExtraSlashes = (key: string): string => key.split(/[/\\]/).filter(Boolean).join('/')
+
+/** Returns `path`, which is below the base, with the key that the query names. Throws Denied if the two disagree. */
+export function withExactKey(path: string, query: string | undefined): string {
+  const named = query === undefined ? undefined : IN_QUERY.exec(query)?.[1]
+  if (named === undefined) {
+    if (path.includes('//') && EMPTY_KEY.test(path)) throw notFound()
+    return path
+  }
+  const [door, ...inPath] = path.split('/')
+  const name = inPath.pop()
+  if (name === undefined) throw notFound()
+  const key = decodeSegment(named.replaceAll('+', ' ')).toWellFormed()
+  const exact = `${door}/${encodeURIComponent(key)}/${name}`
+  const isRelated =
+    inPath.length === 0 || withoutExtraSlashes(decodeSegment(inPath.join('/'))) === withoutExtraSlashes(key)
+  if (isRelated || path === canonicalPath(exact)) return exact
+  throw new Denied(400, 'bad-request', `the path has another key than ${KEY_PARAMETER}`)
+}
+
+/**
+ * Throws Denied for a call of the client of 0.8.0, which sends no exact key, if a proxy has decoded a key with a slash.
+ * Such a proxy also merges slashes. `Prefer: resumable` marks the calls of Troupe's clients.
+ */
+export function refuseAmbiguousKey(incoming: Incoming, path: string): void {
+  const key = path.slice(path.indexOf('/') + 1, path.lastIndexOf('/'))
+  if (key.includes('/') && DECODED.test(key) && incoming.header('prefer')?.includes('resumable') === true)
+    throw new Denied(
+      400,
+      'bad-request',
+      `a proxy may have changed this key: update the client, or add ?${KEY_PARAMETER}=`,
+    )
+}
