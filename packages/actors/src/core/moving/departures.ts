@@ -93,13 +93,14 @@ export class Departures {
 
   /**
    * Moves an actor at a user's request, and pins it against balancing unless `pinned` was set. Rejects like `request`.
+   * If `mayBeShard`, a key takes the request for that of its shard, which asks again. It follows once its work has ended.
    */
-  async move({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
+  async move({ id }: Address, cell: Cell | undefined, to: number, until: number, mayBeShard = true): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     cell.pinned ??= true
     const now = this.#core.platform.now()
-    // A key follows its shard, which asks again. Where a drain or an upgrade empties the thread, that sets the limit.
-    const isRetried = cell.extra?.as !== undefined
+    // Where a drain or an upgrade empties a key's thread, that sets the limit.
+    const isRetried = mayBeShard && cell.extra?.as !== undefined
     const limit = isRetried ? (this.evacuations > 0 ? Infinity : DEFAULT_WORK_LIMIT_MS) : workLimitOf(until - now)
     await this.request(cell, to, until, { isAutomatic: false, cutAt: now + limit, isRetried })
   }
