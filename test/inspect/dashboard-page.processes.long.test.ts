@@ -6,11 +6,12 @@ import { join } from 'node:path'
 import { createSystem, node, thread } from '@troupe/actors'
 import { dashboard } from '@troupe/actors/dashboard'
 import { gateway, serve } from '@troupe/actors/http'
+import { sharded } from '@troupe/ring'
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { openBrowser } from '../harness/browser.ts'
 import { act, DESKTOP, layoutDefects, openPage, PHONE, show, table, VIEWS } from '../fixtures/dashboard-page.ts'
-import { cruncher, product } from '../fixtures/shop.ts'
+import { audit, cruncher, packer, product } from '../fixtures/shop.ts'
 import { type SickCluster, startSickCluster } from '../fixtures/sick-cluster.ts'
 
 let browser: Browser
@@ -66,6 +67,52 @@ describe('views', () => {
     expect(await page.getByRole('navigation', { name: 'Groups' }).locator('[aria-current]').textContent()).toBe(
       'product',
     )
+  })
+
+  test('each search ignores case and surrounding spaces', async () => {
+    const page = await open()
+    for (const [view, name, typed, found] of [
+      [VIEWS.actors, 'Actors', ' ESPRESSO-Machine ', 'product/espresso-machine'],
+      [VIEWS.actors, 'Actors', 'Product/Espresso ', 'product/espresso-machine'],
+      [VIEWS.groups, 'Groups', 'STOCK ', 'stock'],
+      [VIEWS.locks, 'Locks', ' Nightly EXPORT', 'nightly export'],
+      [VIEWS.log, 'Log', ' The Card Has Expired  ', 'the card has expired'],
+    ] as const) {
+      await show(page, view)
+      await page.getByRole('searchbox').fill('nothing has this')
+      await page.locator('main .empty').last().getByText(/^No /).waitFor()
+      await page.getByRole('searchbox').fill(typed)
+      await expect.poll(() => table(page, name).textContent()).toContain(found)
+    }
+  })
+
+  test('the list of locks and each lock lead to the leader of their server', async () => {
+    const page = await open()
+    await show(page, VIEWS.locks)
+    const links = table(page, 'Lock servers').getByRole('link')
+    const leader = (await links.last().textContent())!
+    await links.first().click()
+    await table(page, 'Replicas').waitFor()
+    expect(await table(page, 'Replicas').getByRole('row').filter({ hasText: 'leader' }).getByRole('link').textContent()).toBe(leader)
+    await show(page, VIEWS.lock)
+    await page.locator('.facts div', { hasText: 'Leader' }).getByRole('link').click()
+    await expect.poll(() => heading(page)).toBe(leader)
+  })
+
+  test('stored values are shown as the program has them, without the tags of the store', async () => {
+    const run = (await cluster.systems.a.spawn(sharded(audit, { shards: 1 }))).at('may')
+    await run.ask.start({ tags: new Set([Number.NaN]), order: cluster.orders.at('1042'), note: { $date: 'soon' } })
+    await run.ask.signal('sign', undefined)
+    await run.ask.result()
+    const page = await open()
+    await show(page, 'runs/audit/may')
+    expect(await page.getByRole('group', { name: 'Result' }).textContent()).toBe('undefined')
+    expect(await page.getByRole('group', { name: 'Input' }).textContent()).toMatch(
+      /tags: Set\(1\) { NaN },\s+order: Ref\("order\/1042"\),\s+note: { \$date: "soon" }/,
+    )
+    expect(await page.getByRole('main').textContent()).toMatch(/Map\(1\) { "mugs" => 5n }[^]*Date\(1970-01-01T/)
+    await show(page, 'keys/audit/may')
+    expect(await page.getByRole('main').textContent()).not.toMatch(/\$\w+:/)
   })
 
   test('the charts of a paused page follow a change to the dark theme', async () => {
@@ -312,6 +359,18 @@ describe('actions', () => {
     expect(await act(page, 'Call', { Handler: 'fail', Arguments: '"no luck"' })).toMatch(/^Failed: .*no luck/)
     expect(await act(page, 'Move', { 'To node': 'c' })).toMatch(SUCCESS)
     await page.getByRole('definition').getByRole('link', { name: 'c', exact: true }).waitFor()
+  })
+
+  test('move a key that has work under way', async () => {
+    const key = (await cluster.systems.a.spawn(sharded(packer, { shards: 1 }))).at('box')
+    await key.ask.pack(0)
+    const page = await open()
+    await show(page, 'keys/packer/box')
+    const place = page.getByRole('definition').getByRole('link', { name: /^[abc]$/ })
+    const to = (await place.textContent()) === 'a' ? 'b' : 'a'
+    await key.ask.pack(8_000)
+    expect(await act(page, 'Move', { 'To node': to })).toBe(`packer/box has moved to node ${to}.`)
+    await expect.poll(() => place.textContent()).toBe(to)
   })
 
   test('resume a stuck run, and signal a waiting one', async () => {

@@ -1,11 +1,11 @@
 // Under each host, the inspector finds an actor by its key, shows its own state, and calls it.
-import { createSystem, pool, type System } from '@troupe/actors'
+import { createSystem, pool, type System, thread } from '@troupe/actors'
 import { inspect, type Inspector, type Target } from '@troupe/actors/dashboard'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { likes, nightWatch, product, stock, visitor } from '../fixtures/shop.ts'
+import { cruncher, likes, nightWatch, packer, product, stock, visitor } from '../fixtures/shop.ts'
 
 let system: System
 let inspector: Inspector
@@ -112,4 +112,31 @@ test('a plain lock server shows its holder, who learns that the lock is broken',
   expect(holders).toMatchObject([{ token: String(held.token) }])
   await inspector.act('breakLock', { server, lock })
   await expect.poll(() => held.signal.aborted, { timeout: 10_000 }).toBe(true)
+})
+
+test('an action that may yet take effect is reported neither as failed nor as done', async () => {
+  await using own = await createSystem({ threads: 0, askDeadline: 200 })
+  own.on('log', () => {})
+  const operator = await inspect(own, { actions: true })
+  const ref = await own.spawn(packer, undefined, { name: 'slow' })
+  const target = { actor: 'slow' }
+  await expect(operator.act('call', { target, handler: 'wait', args: [400] })).rejects.toMatchObject({ code: 'unanswered' })
+  await ref.with({ deadline: 10_000 }).ask.linger(3_000)
+  expect((await operator.act('end', { target })).message).toMatch(/^slow is ending, but/)
+})
+
+test('a thread that is replaced twice keeps its number in the log, as in the other views', async () => {
+  await using own = await createSystem({ threads: 1, blockedAfter: 100, endBlockedAfter: 200 })
+  for (const event of ['threadBlocked', 'threadLost', 'deadLetter'] as const) own.on(event, () => {})
+  const operator = await inspect(own)
+  const ref = await own.spawn(cruncher, undefined, { name: 'mill', on: thread(1) })
+  await operator.view('actors')
+  for (let round = 0; round < 2; round++) {
+    ref.tell.crunch(600_000)
+    await new Promise(resolve => own.on('threadReplaced', resolve))
+    await ref.with({ deadline: 30_000 }).ask.crunch(0)
+  }
+  const texts = (await Array.fromAsync(operator.logs({ follow: false }))).map(({ text }) => text)
+  expect(texts.flatMap(text => /^thread (\d+) has ended/.exec(text)?.[1] ?? [])).toEqual(['1', '1'])
+  expect((await operator.view('actor', { actor: 'mill' })).actor?.thread).toBe(1)
 })

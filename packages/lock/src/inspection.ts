@@ -14,9 +14,10 @@ const MAX_LISTED_REQUESTS = 100
 export const lockInspection: Inspection<{ readonly table: LockTable }> = {
   locks({ state: { table }, elapsed }, search, limit) {
     const [contended, others]: [Lock[], Lock[]] = [[], []]
+    const wanted = search.toUpperCase()
     let total = 0
     for (const lock of table.locks.values()) {
-      if (!lock.name.includes(search)) continue
+      if (wanted !== '' && !lock.name.toUpperCase().includes(wanted)) continue
       total++
       if (lock.waiters.count > 0) contended.push(lock)
       else if (others.length < limit) others.push(lock)

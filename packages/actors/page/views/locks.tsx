@@ -6,19 +6,30 @@ import { breakLock } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
 import { sum } from '../cluster.ts'
 import { count, duration, plural } from '../format.ts'
-import type { LockRequestRow, LockRow } from '../inspector.ts'
-import { NodeLink } from '../links.tsx'
+import type { LockRequestRow, LockRow, LocksView } from '../inspector.ts'
+import { Link, NodeLink } from '../links.tsx'
 import { hrefOf, type Route } from '../location.ts'
 import { type Column, figure, text } from '../parts/columns.tsx'
 import { Search } from '../parts/filters.tsx'
 import { Whole } from '../parts/none.tsx'
 import { Facts, Header, Missing, Panel, shownOf } from '../parts/panel.tsx'
 import { ProblemsHere } from '../parts/problems.tsx'
+import { Status } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
 import { Text } from '../parts/text.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 
 const lockHref = (server: string, lock: string): string => hrefOf(['locks', server, lock])
+
+type Server = LocksView['servers'][number]
+const serverHref = ({ server, replicated }: Server): string => hrefOf([replicated ? 'groups' : 'actors', server])
+const ServerNode = ({ node }: Server): VNode =>
+  node === null ? <Status tone="critical">no leader</Status> : <NodeLink node={node} />
+
+const SERVER_COLUMNS: readonly Column<Server>[] = [
+  text('Server', row => row.server, { hrefOf: serverHref }),
+  { title: 'Runs on', cell: row => <><ServerNode {...row} /> {row.replicated && row.node && <span class="faint">(leader)</span>}</> },
+]
 
 function holderOf({ holders }: LockRow): string | null {
   if (holders.length > 1) return plural(holders.length, 'holder')
@@ -42,6 +53,7 @@ const COLUMNS: readonly Column<LockRow>[] = [
 export function Locks({ route }: { route: Route }): VNode {
   const { search } = route.query
   const answer = useView('locks', { search, limit: 100 })
+  const servers = answer.result?.servers ?? []
   return (
     <>
       <Header title="Locks" summary="The locks that somebody holds or waits for, with the longest queue first.">
@@ -60,6 +72,11 @@ export function Locks({ route }: { route: Route }): VNode {
           )}
         </Loaded>
       </Panel>
+      {servers.length > 0 && (
+        <Panel title="Lock servers">
+          <Table label="Lock servers" rows={servers} keyOf={row => row.server} columns={SERVER_COLUMNS} empty="" />
+        </Panel>
+      )}
     </>
   )
 }
@@ -70,12 +87,12 @@ export function Lock({ server, name }: { server: string; name: string }): VNode 
       <Header title={<Text of={name} maxLength={200} />} parent={{ title: 'Locks', href: hrefOf(['locks']) }} />
       <ProblemsHere hrefs={[lockHref(server, name)]} />
       <Loaded of={useView('locks', { search: name, limit: 1_000 })}>
-        {({ locks, total }) => {
+        {({ locks, servers, total }) => {
           const lock = locks.find(row => row.server === server && row.lock === name)
           if (lock !== undefined)
             return (
               <Whole>
-                <Details lock={lock} />
+                <Details lock={lock} server={servers.find(row => row.server === server)!} />
               </Whole>
             )
           if (total > locks.length)
@@ -93,7 +110,7 @@ const REQUEST_COLUMNS: readonly Column<LockRequestRow>[] = [
   figure('Permits', row => row.permits, count, 80),
 ]
 
-function Details({ lock }: { lock: LockRow }): VNode {
+function Details({ lock, server }: { lock: LockRow; server: Server }): VNode {
   const holderColumns: Column<LockRow['holders'][number]>[] = [
     ...REQUEST_COLUMNS,
     { ...text('Token', row => row.token, { width: 200 }), kind: 'wide' },
@@ -108,7 +125,8 @@ function Details({ lock }: { lock: LockRow }): VNode {
   ]
   const waiters = lock.waiters.map((waiter, index) => ({ ...waiter, index }))
   const facts = {
-    Server: <Text of={lock.server} />,
+    Server: <Link href={serverHref(server)} text={lock.server} />,
+    [server.replicated ? 'Leader' : 'Node']: <ServerNode {...server} />,
     'Permits taken': `${count(sum(lock.holders, holder => holder.permits))} of ${count(lock.permits)}`,
     Waiters: count(lock.waiterCount),
   }

@@ -2,7 +2,7 @@
 //
 // Invariant: a line takes one row until the user opens it, so text with line feeds cannot pose as another line.
 import type { VNode } from 'preact'
-import { clock, count, dateAndTime, kindOfLine } from '../format.ts'
+import { clock, count, dateAndTime, kindOfLine, matchesSearch } from '../format.ts'
 import type { LogLine } from '../inspector.ts'
 import { ActorLink } from '../links.tsx'
 import type { Route } from '../location.ts'
@@ -62,7 +62,7 @@ export function Log({ route }: { route: Route }): VNode {
   const matches = (line: LogLine): boolean =>
     line.kind === 'gap' ||
     (line.kind === (kind ?? line.kind) &&
-      `${line.node} ${line.actor?.label ?? ''} ${line.text}`.toLowerCase().includes(search.toLowerCase()))
+      matchesSearch(`${line.node} ${line.actor?.label ?? ''} ${line.text}`, search))
   const empty =
     kind === undefined && search === '' ? 'Nothing yet. New lines appear here as they come.' : 'No line matches yet.'
   return (

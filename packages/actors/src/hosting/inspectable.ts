@@ -44,7 +44,7 @@ export interface Inspection<State, Options = undefined> {
   keyRef?(actor: InspectedActor<State, Options>, key: string): Promise<AnyRef>
   /** Returns the behavior of those keys, if it is not the one inside the actor's own. */
   keyBehavior?(actor: InspectedActor<State, Options>): AnyBehavior
-  /** Counts the locks with `search` in their names, and lists the `limit` ones with the most waiters. */
+  /** Counts the locks with `search` in their names, in any case, and lists the `limit` ones with the most waiters. */
   locks?(actor: InspectedActor<State, Options>, search: string, limit: number): InspectedLocks
   /** Reports the readers of durable events that an actor feeds. */
   readers?(actor: InspectedActor<State, Options>): Promise<readonly InspectedReader[]>

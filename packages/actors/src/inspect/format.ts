@@ -174,3 +174,7 @@ export const waitedFor = (ms: Figure): string =>
   ms != null && ms < 1_000 ? '< 1 s' : duration(ms && ms - (ms % 1_000))
 
 export const fileOf = (url: string | null): string => /[^/]*$/.exec(url?.split('?')[0] ?? '')![0]
+
+/** True if `text` contains `search`, ignoring case and the spaces around `search`. */
+export const matchesSearch = (text: string, search: string): boolean =>
+  search === '' || text.toUpperCase().includes(search.trim().toUpperCase()) // the lower case of Σ depends on its position

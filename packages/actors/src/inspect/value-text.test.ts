@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { clip, shownText, valueText, withoutLogins } from './value-text.ts'
+import { clip, readStored, shownText, valueText, withoutLogins } from './value-text.ts'
 
 describe('valueText', () => {
   test('writes values as JavaScript', () => {
@@ -60,3 +60,11 @@ test('withoutLogins removes passwords, and keeps the rest of a message', () => {
     'mail to ann@example.com via https://example.com/a@b',
   )
 })
+
+test.each([
+  ['[{"$undefined":true},{"$bytes":"AQ=="}]', '[undefined, Uint8Array(1 bytes: 01)]'],
+  ['{"$codec":["Money",{"cents":{"$bigint":"5"}}]}', 'Money({ cents: 5n })'],
+  ['{"$future":[1]}', 'future([1])'],
+])('the stored value %s is written without its tags', (json, text) =>
+  expect(valueText(readStored(json), 100).text).toBe(text),
+)

@@ -4,6 +4,7 @@
 // - The work is bounded by the limit, and not by the size of the value.
 // - No getter, `toJSON` or custom inspector of the user's runs.
 import { ActorRef } from '../core/actors/ref.ts'
+import { decodeForDisplay } from '../store/values.ts'
 import type { ValueText } from './views.ts'
 
 /** The text of a value that may not be shown. */
@@ -21,6 +22,20 @@ export function valueText(value: unknown, maxChars: number): ValueText {
   const text = writer.write(value, '')
   return { text: text.slice(0, maxChars).toWellFormed(), truncated: text.length > maxChars || writer.isCut }
 }
+
+/** A stored value that only the user's program can rebuild. It is written as `name(content)`. */
+class StandIn {
+  readonly name: string
+  readonly content: unknown
+
+  constructor(name: string, content: unknown) {
+    this.name = name
+    this.content = content
+  }
+}
+/** Reads stored JSON into a value for `valueText`, which then shows none of the store's tags. */
+export const readStored = (json: string): unknown =>
+  decodeForDisplay(json, (name, content) => new StandIn(name, content))
 
 /** Cuts a user's text at `maxChars`, with a mark. */
 export function clip(text: string, maxChars: number): string {
@@ -69,6 +84,8 @@ class ValueWriter {
     const inner = `${indent}  `
     const item = (one: unknown): string => this.write(one, inner)
     if (value instanceof ActorRef) return this.#spend(`Ref(${JSON.stringify(value.id)})`)
+    if (value instanceof StandIn) return `${this.#spend(value.name)}(${this.write(value.content, indent)})`
+    if (value instanceof URL) return `URL(${item(value.href)})`
     if (Array.isArray(value)) return this.#list('[', value as unknown[], item, ']', indent)
     if (ArrayBuffer.isView(value)) return this.#spend(bytesText(value))
     switch (Object.prototype.toString.call(value).slice(8, -1)) {

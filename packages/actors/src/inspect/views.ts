@@ -52,7 +52,7 @@ export interface Unanswered {
 }
 
 export interface ListQuery {
-  /** Lists only what has this text in its name or key. */
+  /** Lists only what has this text in its name or key. Case and surrounding spaces are ignored. */
   readonly search?: string
   /** The maximum number of rows: 50 by default, 1,000 at most. */
   readonly limit?: number
@@ -427,6 +427,8 @@ export interface LocksView extends View {
   readonly total: number
   /** The locks with the most waiters first. */
   readonly locks: readonly LockRow[]
+  /** The servers of those locks first, then others up to the limit. `node` runs or leads one; null if none leads it. */
+  readonly servers: readonly { readonly server: string; readonly replicated: boolean; readonly node: string | null }[]
 }
 export interface LockRow {
   /** The lock server, as the action `breakLock` takes it. */

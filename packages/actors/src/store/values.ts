@@ -84,6 +84,21 @@ export function decode(text: JsonText, refs?: RefHooks): unknown {
   return text.includes('"$') ? decodeTree(value, Infinity, tag => storedDecoderOf(tag, refs)) : value
 }
 
+/**
+ * Decodes a value for an operator, without the user's code. `standIn` makes what is shown for a ref, for an instance of
+ * a user's class, and for a form of a newer release.
+ */
+export function decodeForDisplay(text: JsonText, standIn: (name: string, content: unknown) => unknown): unknown {
+  const refs = { nameOf: () => undefined, refTo: (name: readonly string[]) => standIn('Ref', name.join('/')) }
+  return decodeTree(JSON.parse(text), Infinity, tag => (content: never) => {
+    try {
+      return tag === '$codec' ? standIn(content[0], content[1]) : storedDecoderOf(tag, refs)(content)
+    } catch {
+      return standIn(tag.slice(1), content)
+    }
+  })
+}
+
 /** One step of the path in an error message: a property, an index, or a function that formats the step on demand. */
 type Step = string | number | (() => string)
 

@@ -169,6 +169,12 @@ export type ThreadLocation =
 export function isOnNode(place: ThreadLocation): boolean {
   return typeof place === 'object' && place !== null && 'node' in place
 }
+/** Returns the `n` for which `thread(n)` means this thread of the node, or its replacement. */
+export function logicalThreadOf({ platform }: Pick<PeersThread, 'platform'>, id: number): number {
+  for (let n = 0; id >= platform.threads && n < platform.threads; n++)
+    if (platform.current(n) === platform.current(id)) return n
+  return id
+}
 /** Resolves a place to its current thread id. Throws InvalidCall, which names `call`, if there is no such place. */
 export function threadOf(core: PeersThread, place: ThreadLocation, call: string): number {
   if (typeof place !== 'object' || place === null || !('thread' in place || 'node' in place)) {

@@ -4,7 +4,7 @@ import { type BehaviorValue, type NamedSource, source } from '../../core/behavio
 import { ActorRef } from '../../core/actors/ref.ts'
 import { namesOf, findLocalSource } from '../../core/behaviors/by-name.ts'
 import { receiver, type Sends } from '../host.ts'
-import { nameOf } from '../../core/peers/thread-ids.ts'
+import { logicalThreadOf, nameOf } from '../../core/peers/thread-ids.ts'
 import { readCall, type RoutedCall, writeCall } from '../../core/actors/call.ts'
 import { ROUTE_ONCE, RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ValueHasher } from '../../core/actors/value-hash.ts'
@@ -40,6 +40,8 @@ export function sealedFrom(bytes: Uint8Array): Sealed {
 /** The thread and node on which an actor runs. */
 export interface Surroundings {
   readonly thread: number
+  /** The `n` of `thread(n)`, which the dashboard shows. A replacement keeps it, and gets a new `thread`. */
+  readonly logicalThread: number
   /** The number of threads that run actors in this process, including thread 0. */
   readonly threads: number
   /** The name of this node, or undefined outside a cluster. `others` names the other hosting nodes that are up. */
@@ -56,6 +58,7 @@ export function environmentOf(by: Sends): Surroundings {
   const others = nodes.hosting.filter(({ state }) => state === 'up' || state === 'suspect')
   return {
     thread: platform.thread,
+    logicalThread: logicalThreadOf({ platform }, platform.thread),
     threads: platform.threads,
     node: threadIds.self === '' ? undefined : nameOf(threadIds.self),
     others: others.map(({ id }) => nameOf(id)),

@@ -53,8 +53,9 @@ export async function move(cluster: Cluster, { target, node, thread }: ActionInp
 
 export async function end(cluster: Cluster, { target }: ActionInput<'end'>): Promise<Done> {
   const found = await find(cluster, target)
-  await cluster.askOne(found, 'end', { id: found.id })
-  return { message: `${nameOfTarget(target)} has ended.` }
+  const isEnding = (await cluster.askOne(found, 'end', { id: found.id }, ACTION_TIMEOUT_MS)) === false
+  const outcome = isEnding ? 'is ending, but its stopping hook, a child or a goroutine still runs' : 'has ended'
+  return { message: `${nameOfTarget(target)} ${outcome}.` }
 }
 
 export async function call(

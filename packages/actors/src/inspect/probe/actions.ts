@@ -3,6 +3,7 @@
 // Invariants:
 // - An action uses the ways that a program has: a call is an ask, and a move is a handoff. Only `end` takes a short cut.
 // - An action that fails throws, and its message goes to the operator.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ActorRef } from '../../core/actors/ref.ts'
 import { fromJson } from '../../client/value.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
@@ -16,7 +17,11 @@ import { valueText } from '../value-text.ts'
 import type { ValueText } from '../views.ts'
 import { validArguments } from './arguments.ts'
 import { contributors } from './contributions.ts'
-import { insideOf } from './labels.ts'
+import { insideOf, isHere } from './labels.ts'
+
+/** How long `end` waits for an actor's children and its `stopping` hook. */
+const END_WAIT_MS = 2_000
+const END_POLL_INTERVAL_MS = 20
 
 export interface CallWire {
   readonly handler: string
@@ -46,13 +51,15 @@ export async function move(cell: Cell, to: { node?: string; thread?: number }): 
   await new ActorRef(cell.address, undefined).move(to as { node: string })
 }
 
-/** Ends an actor without waiting for its turn. Its children and its `stopping` hook end in their own time. */
-export function end(cell: Cell): void {
+/** Ends an actor without waiting for its turn. Resolves with false if it is still ending after END_WAIT_MS. */
+export async function end(cell: Cell): Promise<boolean> {
   refuseReplica(cell, 'end')
   // A goroutine is interrupted by a request, and a moving actor has no turn to wait for.
   if (cell.extra?.run === undefined && (cell.status === 'running' || cell.status === 'starting'))
     beginStopping(cell, 'stopped', undefined)
   else requestStop(cell, false)
+  for (let ms = 0; isHere(cell) && ms < END_WAIT_MS; ms += END_POLL_INTERVAL_MS) await sleep(END_POLL_INTERVAL_MS)
+  return !isHere(cell)
 }
 
 function refuseReplica(cell: Cell, action: string): void {

@@ -22,3 +22,6 @@ test.for<[string, string]>([
   ['name=a name=b', 'twice'],
   ['total=1 total>0', 'twice'],
 ])('refuses %s', ([search, why]) => expect(() => parse(search)).toThrow(why))
+
+test('the name of a field may have any case, and a value keeps its own', () =>
+  expect(parse(' NAME=Ann Total>1 total<5 ')).toEqual({ name: 'Ann', total: { gt: 1, lt: 5 } }))

@@ -29,7 +29,11 @@ export function parseConditions(search: string, types: Readonly<Record<string, V
     throw refuse(
       `'${rest.slice(0, 100)}' is no condition; write FIELD=VALUE or FIELD="TWO WORDS", or use >, >=, <, <=, ^=`,
     )
-  const conditions = [...Map.groupBy(matches, ([, field]) => field!)].map(([field, ofField]) => {
+  const fieldNamed = (typed: string): string => {
+    const [only, other] = Object.keys(types).filter(field => field.toUpperCase() === typed.toUpperCase())
+    return only !== undefined && other === undefined ? only : typed
+  }
+  const conditions = [...Map.groupBy(matches, ([, field]) => fieldNamed(field!))].map(([field, ofField]) => {
     if (!Object.hasOwn(types, field))
       throw refuse(`there is no field '${field}' to search by; there are ${Object.keys(types).join(', ')}`)
     const [what, read] = READERS[types[field]!]

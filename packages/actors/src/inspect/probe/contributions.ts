@@ -20,6 +20,7 @@ import {
   type Inspection,
   inspectionOf,
 } from '../../hosting/inspectable.ts'
+import { matchesSearch } from '../format.ts'
 import { Ranking } from './ranking.ts'
 import type { KeyTarget } from '../views.ts'
 import { groupRefOf, insideOf, isHere } from './labels.ts'
@@ -40,7 +41,7 @@ export interface ShardsWire {
 }
 export interface LockServerWire extends InspectedLocks {
   readonly server: string
-  /** Among the replicas of one server, the highest rank has the newest state. */
+  /** Among the replicas of one server, the highest rank has the newest state. See `rankOf`. */
   readonly rank: number
 }
 export interface SickGroupsWire {
@@ -86,7 +87,7 @@ export function refOf(cell: Cell): ActorRef {
   return groupRefOf(cell)?.bound(undefined) ?? new ActorRef(cell.address, undefined)
 }
 
-/** Ranks the replicas of one group: the leader of the latest epoch first, then those that know the most. */
+/** Ranks the replicas of one group by their last decided slot, and a leader by a half more. Other actors have rank 0. */
 export function rankOf(by: Sends, cell: Cell): number {
   const [one] = contributors(by, [cell], 'replica')
   const replica = one?.hooks.replica(one.actor)
@@ -104,7 +105,7 @@ export function sickGroups(
   const checksums = new Map<number, number>()
   let total = 0
   for (const { group, member, knowsLeader, voters } of replicas.toSorted((a, b) => (a.group < b.group ? -1 : 1))) {
-    if (!group.includes(search)) continue
+    if (!matchesSearch(group, search)) continue
     const living = voters.filter(({ node }) => node === '' || nodes.includes(node))
     if (living[0]?.member === member) total++
     // Each voter adds its own hash, and takes away that of the next one. So a complete circle adds nothing.
@@ -130,7 +131,7 @@ export function chosenReplicas(
   return replicas.filter(
     ({ group }) =>
       groups.has(group) ||
-      (buckets.size > 0 && group.includes(query.search) && buckets.has(slotOf(group, GROUP_BUCKETS))),
+      (buckets.size > 0 && matchesSearch(group, query.search) && buckets.has(slotOf(group, GROUP_BUCKETS))),
   )
 }
 
@@ -169,6 +170,6 @@ export async function keyIn(
 export function locksOn(by: Sends, cells: readonly Cell[], search: string, limit: number): LockServerWire[] {
   return Array.from(contributors(by, cells, 'locks'), ({ cell, hooks, actor }) => {
     const server = groupRefOf(cell)?.id ?? cell.extra?.name ?? cell.address.id
-    return { server, rank: rankOf(by, cell), ...hooks.locks(actor, search, limit) }
+    return { server, rank: rankOf(by, cell), ...hooks.locks(actor, search.trim(), limit) }
   })
 }

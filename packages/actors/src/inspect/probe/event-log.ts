@@ -5,6 +5,7 @@
 // - A line is plain text of a bounded length, without the logins of URLs.
 import { displayActor, displayBehavior } from '../../core/actors/display-names.ts'
 import { messageOf } from '../../core/errors.ts'
+import { logicalThreadOf } from '../../core/peers/thread-ids.ts'
 import type { Events } from '../../api/events.ts'
 import { stackOf, toThrown } from '../../workflow/thrown.ts'
 import type { LogLine } from '../api.ts'
@@ -56,7 +57,7 @@ const DRAFTS: { readonly [E in keyof Events]?: (event: Events[E]) => Draft } = {
   quarantined: () => ({ level: 'error', text: 'has ended its thread several times, and is not started again' }),
   vaultFull: ({ thread }) => warn(`the vault of thread ${thread} is full`),
   threadLost: ({ thread, error }) => failed(`thread ${thread} has ended: `, error),
-  threadReplaced: ({ thread, by }) => info(`thread ${by} has replaced thread ${thread}`),
+  threadReplaced: ({ thread }) => info(`thread ${thread} is replaced, and runs again`),
   threadNotReplaced: ({ thread, why }) => ({ level: 'error', text: `thread ${thread} is not replaced: ${why}` }),
   threadBlocked: ({ thread, ms, method, at }) => ({
     ...warn(`thread ${thread} was blocked for ${ms} ms${at === undefined ? '' : ` at ${at}`}`),
@@ -106,7 +107,11 @@ export class EventLog {
     if (this.#counts.size === 0) this.#core.later(1_000, () => this.#endSecond())
     const count = (this.#counts.get(kind) ?? 0) + 1
     this.#counts.set(kind, count)
-    if (count <= MAX_LINES_PER_SECOND) this.#send(this.#lineOf(kind, draft(data), data as object))
+    if (count > MAX_LINES_PER_SECOND) return
+    // All views know a replacement by the number of the thread that it has replaced.
+    const { thread } = data as { thread?: unknown }
+    const shown = typeof thread === 'number' ? { ...(data as object), thread: logicalThreadOf(this.#core, thread) } : data
+    this.#send(this.#lineOf(kind, draft(shown), data as object))
   }
 
   #endSecond(): void {

@@ -11,6 +11,7 @@ import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
 import { inspectionOf } from '../../hosting/inspectable.ts'
 import { recordingOf } from '../../hosting/recording/recorded-actor.ts'
 import type { Recording } from '../../hosting/recording/recording.ts'
+import { matchesSearch } from '../format.ts'
 import { clip } from '../value-text.ts'
 import type { ActorLabel } from '../views.ts'
 import type { ProbedThread } from './thread.ts'
@@ -86,10 +87,9 @@ export function hasName(cell: Cell, name: string): boolean {
 /** True if `text` is part of the actor's name or key. */
 export function mentions(cell: Cell, text: string): boolean {
   const routed = groupRefOf(cell)
-  if (routed === undefined) return nameOf(cell)?.includes(text) === true
-  return (
-    routed.key.includes(text) || routed.group.name.includes(text) || (text.includes('/') && routed.id.includes(text))
-  )
+  if (routed === undefined) return matchesSearch(nameOf(cell) ?? '', text)
+  if (text.includes('/')) return matchesSearch(routed.id, text)
+  return matchesSearch(routed.key, text) || matchesSearch(routed.group.name, text)
 }
 
 const ACTOR_ID = /#((?:[^~/#]+~[^~/]+\/)?\d+)\.((?:[^~/#]+~[^~/]+\/)?\d+)\.(\d+)$/

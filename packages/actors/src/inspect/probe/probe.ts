@@ -318,8 +318,9 @@ export class ProbeQuestions {
   move({ id, ...to }: { id: string; node?: string; thread?: number }): Promise<void> {
     return move(this.#cell(id), to)
   }
-  end({ id }: { id: string }): void {
-    end(this.#cell(id))
+  /** Releases before 0.9 answer null. */
+  end({ id }: { id: string }): Promise<boolean | null> {
+    return end(this.#cell(id))
   }
   breakLock({ id, lock, token }: { id: string; lock: string; token: string | null }): Promise<number> {
     return breakLock(this.#by, this.#cell(id), lock, token)

@@ -15,7 +15,7 @@ import { type RunState, whyOf } from '../../workflow/run-state.ts'
 import { START_CHILD } from '../../workflow/run-store.ts'
 import type { RunStatus, StepStatus } from '../../workflow/status.ts'
 import { stackOf } from '../../workflow/thrown.ts'
-import { shownText, valueText, withoutLogins } from '../value-text.ts'
+import { readStored, shownText, valueText, withoutLogins } from '../value-text.ts'
 import type { KeyTarget, RunDetail, StepRow } from '../views.ts'
 import { MAX_LISTED_VALUE_CHARS, storedText } from './store.ts'
 
@@ -56,7 +56,7 @@ export async function runSummary(store: StoreClient, { group, key }: KeyTarget):
 
 export function summaryOf(stored: Awaited<ReturnType<StoreClient['peek']>>, maxChars = 0): RunSummary | null {
   if (stored?.status == null || !RUN_STATUSES.includes(stored.status)) return null
-  const state = JSON.parse(stored.state) as RunState
+  const state = readStored(stored.state) as RunState
   const { startedAt = null, endedAt = null, outcome } = state
   const reason = whyOf(state) ?? (outcome !== undefined && 'error' in outcome ? outcome.error.message : null)
   return {
@@ -80,12 +80,12 @@ export async function runDetail(
     store.rows({ group, key, prefix: NOTICE_PREFIX, limit: MAX_LISTED_SIGNALS }),
   ])
   const journal = entries.items
-    .map(([, text]) => JSON.parse(text) as JournalEntry)
+    .map(([, text]) => readStored(text) as JournalEntry)
     .filter(({ index }) => index > 0)
     .toReversed()
   const maxListedChars = Math.min(maxChars, MAX_LISTED_VALUE_CHARS)
-  const signals = notices.items.flatMap(([, text]) => signalRow(JSON.parse(text) as Notice, maxListedChars) ?? [])
-  const { retries = 0, failedIndex } = JSON.parse(stored!.state) as RunState
+  const signals = notices.items.flatMap(([, text]) => signalRow(readStored(text) as Notice, maxListedChars) ?? [])
+  const { retries = 0, failedIndex } = readStored(stored!.state) as RunState
   const failing = journal.filter(({ status, thrown }) => thrown !== undefined && status !== 'done')
   const { thrown } = failing.find(({ index }) => index === failedIndex) ?? failing.at(-1) ?? {}
   return {
@@ -112,6 +112,6 @@ function stepRow(entry: JournalEntry, maxChars: number): StepRow {
   return {
     ...{ name, kind, status: STEP_STATUSES[status], startedAt, endedAt, attempts },
     error: why && withoutLogins(why),
-    result: value === undefined || '$undefined' in Object(value) ? null : valueText(value, maxChars),
+    result: value === undefined ? null : valueText(value, maxChars),
   }
 }

@@ -9,6 +9,7 @@ import type { Protocol } from '../../core/behaviors/protocol.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import { inspectionOf } from '../../hosting/inspectable.ts'
+import { matchesSearch } from '../format.ts'
 import { Ranking } from './ranking.ts'
 import { isInternal, mentions } from './labels.ts'
 import type { ProbedThread } from './thread.ts'
@@ -92,7 +93,7 @@ export function matches(cell: Cell, filter: ActorFilter): boolean {
 }
 function takes(protocol: Protocol, { search, behavior, internal }: ActorFilter): BehaviorCount['takes'] {
   if (behavior === '' ? !internal && isInternal(protocol) : displayBehavior(protocol) !== behavior) return 'none'
-  return search === '' || displayBehavior(protocol).includes(search) ? 'all' : 'some'
+  return matchesSearch(displayBehavior(protocol), search) ? 'all' : 'some'
 }
 function newCount(protocol: Protocol, filter: ActorFilter): BehaviorCount {
   // A behavior that only says how to show its state may have millions of actors, which no report needs.

@@ -1,7 +1,7 @@
 // Reads the store of persistent actors for an inspector, through the client of one thread.
 //
 // Invariants:
-// - Nothing here wakes a key, takes its ownership, or needs the user's code. Values are shown as the JSON that is stored.
+// - Nothing here wakes a key, takes its ownership, or needs the user's code.
 // - Looking never creates a store: the default one of a `dataDir` counts only once its file exists.
 import { existsSync } from 'node:fs'
 import { receiver, type Sends } from '../../hosting/host.ts'
@@ -9,7 +9,7 @@ import { storeOf } from '../../persistent/store-of.ts'
 import { listMessages, type MessageInfo } from '../../persistent/messages/stored-messages.ts'
 import { persistentGroups, PersistentThread } from '../../persistent/thread.ts'
 import type { JsonText, MessageQuery, Page } from '../../store/contract.ts'
-import { HIDDEN, valueText, withoutLogins } from '../value-text.ts'
+import { HIDDEN, readStored, valueText, withoutLogins } from '../value-text.ts'
 import type { KeyTarget, MessageRow, StoredGroupRow, StoredKey, ValueText } from '../views.ts'
 import type { StoreLink } from './store-link.ts'
 import type { ProbedThread } from './thread.ts'
@@ -58,7 +58,7 @@ export async function storeStatistics(by: Sends, groups: readonly string[]): Pro
 
 /** Writes stored JSON as the state of a running actor is written. */
 export function storedText(json: JsonText, maxChars: number): ValueText {
-  return maxChars <= 0 ? HIDDEN : valueText(JSON.parse(json), maxChars)
+  return maxChars <= 0 ? HIDDEN : valueText(readStored(json), maxChars)
 }
 
 export async function storedKey(by: Sends, { group, key }: KeyTarget, maxChars: number): Promise<StoredKey | null> {

@@ -215,8 +215,9 @@ export function unansweredOf(node: string, thread: number | null, { code, messag
   return { node, thread, why, detail: withoutLogins(message) }
 }
 
-export function errorOf({ code, message }: Failure, who: string): InspectError {
+export function errorOf({ code, message, isInDoubt }: Failure, who: string): InspectError {
   if (SILENCES.includes(code)) return new InspectError('unanswered', `${who} did not answer: ${message}`)
+  if (isInDoubt === true) return new InspectError('unanswered', withoutLogins(message))
   const known: InspectErrorCode = code === 'not-found' || code === 'bad-request' ? code : 'failed'
   return new InspectError(known, withoutLogins(message))
 }

@@ -109,12 +109,23 @@ function copiedGroupRow(parts: readonly (InspectedCopies & { place: ThreadPlace 
 export async function locksView(cluster: Cluster, query: ListQuery): Promise<Omit<LocksView, 'at'>> {
   const { search = '', limit = DEFAULT_LIMIT } = query
   const { answers, unanswered } = await cluster.askAll('locks', { search, limit })
-  const reports = answers.flatMap(({ value }) => value).toSorted((a, b) => b.rank - a.rank)
-  const servers = Array.from(Map.groupBy(reports, ({ server }) => server).values(), ([best]) => best!)
+  const reports = answers.flatMap(({ node, value }) => value.map(report => ({ ...report, node })))
+  const byServer = Map.groupBy(reports.toSorted((a, b) => b.rank - a.rank), ({ server }) => server)
+  const servers = Array.from(byServer.values(), all => {
+    const leader = all.find(({ rank }) => !Number.isInteger(rank))
+    const replicated = all[0]!.rank > 0
+    return { ...all[0]!, replicated, node: (replicated ? leader : all[0])?.node ?? null }
+  })
   const rows = servers.flatMap(({ server, locks }) => locks.map(lock => ({ server, ...lock })))
+  const locks = rows.toSorted((a, b) => b.waiterCount - a.waiterCount || compare(a.lock, b.lock)).slice(0, limit)
+  const inUse = new Set(locks.map(({ server }) => server))
   return {
     total: servers.reduce((count, { total }) => count + total, 0),
-    locks: rows.toSorted((a, b) => b.waiterCount - a.waiterCount || compare(a.lock, b.lock)).slice(0, limit),
+    locks,
+    servers: servers
+      .toSorted((a, b) => Number(inUse.has(b.server)) - Number(inUse.has(a.server)) || compare(a.server, b.server))
+      .slice(0, limit)
+      .map(({ server, replicated, node }) => ({ server, replicated, node })),
     unanswered,
   }
 }

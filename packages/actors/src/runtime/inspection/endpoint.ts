@@ -23,6 +23,8 @@ export type Answer = { readonly value: unknown } | Failure
 export interface Failure {
   readonly code: string
   readonly message: string
+  /** True if what was asked for may take effect despite the error. Releases before 0.9 leave it out. */
+  readonly isInDoubt?: boolean
 }
 type Message =
   | { readonly question: Question; readonly id: number; readonly from: string | undefined; readonly until: number }
@@ -129,8 +131,8 @@ export function failure(code: string, message: string): Error {
   return Object.assign(new Error(message), { code })
 }
 function failureOf(error: unknown): Failure {
-  const code = (error as Partial<Failure> | undefined)?.code
-  return { code: typeof code === 'string' ? code : 'failed', message: messageOf(error) }
+  const { code, ran } = Object(error) as { code?: unknown; ran?: unknown }
+  return { code: typeof code === 'string' ? code : 'failed', message: messageOf(error), isInDoubt: ran === 'unknown' }
 }
 
 /** A clock that all threads share, and that is never set. */
