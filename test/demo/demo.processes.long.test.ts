@@ -10,6 +10,7 @@ import { openBrowser } from '../harness/browser.ts'
 import { type ServedDemo, serveDemo } from './served-demo.ts'
 
 const LONG = { timeout: 120_000 }
+const SOON = { timeout: 10_000 }
 const NO_LOSS = String.raw`none paused longer than [\d.]+\sm?s, and no flight was lost\.`
 
 /** Returns the ids of the processes that this one has started. */
@@ -83,9 +84,18 @@ describe('the buttons of --serve', () => {
     expect(await press('#grow')).toMatch(new RegExp(`^Added node-[23]\\. [1-9]\\d airports moved, ${NO_LOSS}`))
   })
 
-  test('a thread that hangs is replaced', async () => {
-    expect(await press('#hang')).toMatch(new RegExp(`\\d+ airports woke on a new thread, ${NO_LOSS}`))
-  })
+  test('a thread that hangs is replaced, also a second time on one node, and keeps its number', async () => {
+    const hung = new Set<string>()
+    for (let presses = 0; hung.size === presses; presses++) {
+      const line = await press('#hang')
+      expect(line).toMatch(
+        new RegExp(`^Hung a thread of node-[23]\\. [1-9]\\d+ airports woke on a new thread, ${NO_LOSS}`),
+      )
+      hung.add(/node-\d/.exec(line)![0])
+    }
+    const airports = (await (await fetch(`${demo.url}/api/tower/airports`)).json()) as { thread: number }[]
+    expect(new Set(airports.map(({ thread }) => thread))).toEqual(new Set([1]))
+  }, 300_000)
 
   test('behind a cut the replicated counter refuses, and the available one goes on and merges', async () => {
     expect(await press('#cut')).toMatch(new RegExp(`^Cut node-[23] off\\. \\d+ airports moved, ${NO_LOSS}`))
@@ -154,6 +164,7 @@ describe('what no button does to --serve', () => {
     expect(demo.output.stdout).toContain(`The cluster was lost: ${loss}.`)
     await page.waitForSelector('#check[data-result=equal]')
     await page.waitForSelector('#kill[aria-disabled=false]')
+    expect(await page.locator('#state, #notice, #refusal, #log .failed').allTextContents()).toEqual(['Live', '', ''])
     expect(childrenOf(demo.pid)).toHaveLength(2)
     expect(errors).toEqual([])
   }
@@ -168,7 +179,16 @@ describe('what no button does to --serve', () => {
 
   test('a cluster that has lost its majority is replaced', async () => {
     process.kill(childrenOf(demo.pid)[0]!, 'SIGKILL')
+    await expect.poll(() => page.textContent('#notice'), SOON).toMatch(/^The cluster was lost/)
     await expectNewCluster("without node-2, the runways' replicas have no majority")
+  })
+
+  test('while most nodes are frozen the page says so and refuses orders, and then the cluster is replaced', async () => {
+    for (const pid of childrenOf(demo.pid)) process.kill(pid, 'SIGSTOP')
+    await expect.poll(() => page.textContent('#state'), SOON).toBe('Stalled')
+    await page.locator('#grow').press('Enter')
+    expect(await page.textContent('#refusal')).toBe('Not now: the cluster does not answer.')
+    await expectNewCluster('most of its nodes did not answer for 30 seconds')
   })
 
   test('a cluster whose first node has stalled is replaced', async () => {

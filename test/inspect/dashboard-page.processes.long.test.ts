@@ -93,7 +93,9 @@ describe('views', () => {
     const leader = (await links.last().textContent())!
     await links.first().click()
     await table(page, 'Replicas').waitFor()
-    expect(await table(page, 'Replicas').getByRole('row').filter({ hasText: 'leader' }).getByRole('link').textContent()).toBe(leader)
+    expect(
+      await table(page, 'Replicas').getByRole('row').filter({ hasText: 'leader' }).getByRole('link').textContent(),
+    ).toBe(leader)
     await show(page, VIEWS.lock)
     await page.locator('.facts div', { hasText: 'Leader' }).getByRole('link').click()
     await expect.poll(() => heading(page)).toBe(leader)

@@ -120,7 +120,9 @@ test('an action that may yet take effect is reported neither as failed nor as do
   const operator = await inspect(own, { actions: true })
   const ref = await own.spawn(packer, undefined, { name: 'slow' })
   const target = { actor: 'slow' }
-  await expect(operator.act('call', { target, handler: 'wait', args: [400] })).rejects.toMatchObject({ code: 'unanswered' })
+  await expect(operator.act('call', { target, handler: 'wait', args: [400] })).rejects.toMatchObject({
+    code: 'unanswered',
+  })
   await ref.with({ deadline: 10_000 }).ask.linger(3_000)
   expect((await operator.act('end', { target })).message).toMatch(/^slow is ending, but/)
 })

@@ -20,17 +20,24 @@ export function connectControls(
   order: (order: Order) => Promise<unknown>,
   setRate: (perSecond: number) => Promise<unknown>,
 ): void {
-  const send = (call: Promise<unknown>): void => {
+  const send = (call: () => Promise<unknown>): void => {
+    // the server would hold the call back, and give it to the next cluster
+    if (document.body.dataset['state'] !== 'open') {
+      placeSlider(shownRate)
+      return showRefusal('the cluster does not answer')
+    }
     setText('refusal', '')
-    call.catch((error: Error) => showRefusal(error.message))
+    call().catch(({ code, message }: Error & { code?: string }) =>
+      code === 'not-now' ? showRefusal(message) : setText('refusal', 'The demo has not confirmed this.'),
+    )
   }
   for (const button of buttons) {
     button.onclick = () =>
-      button.ariaDisabled === 'true' ? showRefusal(button.title) : send(order(button.id as Order))
+      button.ariaDisabled === 'true' ? showRefusal(button.title) : send(() => order(button.id as Order))
   }
   slider.disabled = false
   slider.oninput = () => labelSlider(STOPS[slider.valueAsNumber]!)
-  slider.onchange = () => send(setRate(STOPS[slider.valueAsNumber]!))
+  slider.onchange = () => send(() => setRate(STOPS[slider.valueAsNumber]!))
 }
 
 function showRefusal(reason: string): void {
@@ -51,7 +58,9 @@ export function showRefusals(refusals: Readonly<Record<Order, string | null>>): 
 
 export function showRate({ perSecond }: View['rate']): void {
   if (perSecond === shownRate) return // the visitor may be dragging the slider
-  shownRate = perSecond
+  placeSlider((shownRate = perSecond))
+}
+function placeSlider(perSecond: number): void {
   slider.valueAsNumber = STOPS.findIndex(stop => stop >= perSecond)
   labelSlider(perSecond)
 }

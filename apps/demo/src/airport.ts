@@ -26,7 +26,7 @@ export interface Destination {
   landed(): number
 }
 
-/** An airport's figures, and the node and thread that it runs on. */
+/** An airport's figures, and the node and thread that it runs on. A replaced thread keeps its number. */
 export interface AirportStatus extends Figures {
   readonly node: string
   readonly thread: number
@@ -188,6 +188,6 @@ export async function retryOnThreadLoss<T>(ask: () => Promise<T>): Promise<T> {
 }
 
 export function statusOf(ctx: Context<Counts>): AirportStatus {
-  const { node = '', thread } = environmentOf(ctx)
+  const { node = '', logicalThread: thread } = environmentOf(ctx)
   return { ...figuresOf(ctx.state), node, thread }
 }

@@ -117,8 +117,8 @@ export class DurableTraffic {
       await untilAnswered(() => this.#airports.at(code).ask.seen(), { signal }),
     ]
     const answers = await Promise.all(this.#origins.map(ask)).catch((error: Error) => {
-      const text = `some airports have not answered for ${SURVEY_TIMEOUT_MS / 1_000} s, as when most nodes or the store are lost: ${error.message}`
-      throw signal.aborted ? lossError({ text }) : error
+      const text = `some airports have not answered for ${SURVEY_TIMEOUT_MS / 1_000} s, as when most nodes or the store are lost`
+      throw signal.aborted ? lossError({ text, cause: error }) : error
     })
     const sum = (figure: 'departed' | 'landed'): number => answers.reduce((all, [, each]) => all + each[figure], 0)
     this.#landed = Math.min(sum('departed'), sum('landed'))

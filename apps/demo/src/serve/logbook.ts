@@ -36,7 +36,7 @@ export class Logbook {
   /** Adds the line that says why this cluster has replaced another. */
   addReplaced(loss: string): void {
     const what = 'Started a new cluster, which counts from zero'
-    this.start(what)({ what, cost: `The last one was lost: ${loss}.`, hasFailed: true })
+    this.start(what)({ what, cost: `The last one was lost: ${loss}.`, hasFailed: false })
   }
 
   #set(entries: readonly Entry[]): void {

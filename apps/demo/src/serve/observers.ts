@@ -7,6 +7,7 @@ import type { Ref } from '@troupe/actors'
 import { replicas } from '@troupe/paxos'
 import type { Departure } from '../durable/airport.ts'
 import type { Running } from '../durable/cluster.ts'
+import { lossError } from '../faults/losses.ts'
 import { runwaysOf } from '../runways.ts'
 import type { display, Show } from './display.ts'
 import type { ReplicaSet } from './replica-set.ts'
@@ -16,6 +17,8 @@ const RUNWAYS_INTERVAL_MS = 700
 const FLIGHTS_INTERVAL_MS = 250
 /** The most flights that are drawn for one interval. More would hide the map. */
 const MAX_DRAWN_FLIGHTS = 30
+/** After so many seconds without an answer of the runways, the cluster counts as stalled, and then as lost. */
+const [STALLED_AFTER_S, LOST_AFTER_S] = [5, 30]
 
 export async function observeShards({ shards }: Running, show: Show, signal: AbortSignal): Promise<void> {
   let shownEpoch = 0
@@ -52,6 +55,27 @@ export async function observeRunways(
         waiters: locks?.waiters ?? 0,
       },
     })
+  }
+}
+
+/**
+ * Reports each second whether the runways are silent, as when most nodes are frozen, or most replicas have ended with
+ * their threads. No flight can land then. Rejects if that lasts.
+ */
+export async function watchForStall(
+  { runways }: Running,
+  report: (isStalled: boolean) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  let silentS = 0
+  for await (const _ of every(1_000, undefined, { signal })) {
+    report(++silentS >= STALLED_AFTER_S)
+    if (silentS > LOST_AFTER_S)
+      throw lossError({ text: `most of its nodes did not answer for ${LOST_AFTER_S} seconds` })
+    runways
+      .with({ deadline: LOST_AFTER_S * 1_000 })
+      .ask.inspect()
+      .then(() => (silentS = 0), ignored)
   }
 }
 const ignored = (): undefined => undefined

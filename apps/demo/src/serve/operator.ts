@@ -7,11 +7,11 @@
 // - A change that fails, or does not settle in time, says so in its line. The next one can then start, and first
 //   completes the nodes, so that it cannot cost the replicas their majority.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Ref } from '@troupe/actors'
+import { type Ref, TroupeError } from '@troupe/actors'
 import type { Cluster, LostNode, Running } from '../durable/cluster.ts'
 import type { Counters } from '../durable/counters.ts'
 import { type DurableTraffic, isPlaced, movedBetween, type Survey } from '../durable/traffic.ts'
-import { lossError } from '../faults/losses.ts'
+import { isLossError, lossError } from '../faults/losses.ts'
 import { FIRST_NODE, nodeName } from '../faults/processes.ts'
 import { counted } from '../output/report.ts'
 import type { Checker } from './checker.ts'
@@ -64,6 +64,8 @@ export class Operator {
   readonly #failure = Promise.withResolvers<never>()
   #queue: Promise<void> = Promise.resolve()
   #queued = 0
+  /** Removes the lines of the changes that have failed. A change that settles has repaired what they have left. */
+  readonly #unfinished: ((outcome: null) => void)[] = []
   /** What the running change waits for, in words for its line. */
   #awaited = ''
   /** How many additions the available counter had acknowledged to a node when it was cut off. */
@@ -232,8 +234,12 @@ export class Operator {
     try {
       const outcome = await Promise.race([this.#measure(change, signal), timedOut])
       complete({ what: await change.done, ...outcome })
+      for (const remove of this.#unfinished.splice(0)) remove(null)
     } catch (error) {
-      complete({ what: change.doing, cost: `It failed: ${(error as Error).message}.`, hasFailed: true })
+      const isTechnical = error instanceof TroupeError && !isLossError(error)
+      const why = isTechnical ? 'the nodes could not carry it out' : (error as Error).message
+      complete({ what: change.doing, cost: `It failed: ${why}.`, hasFailed: true })
+      this.#unfinished.push(complete)
     }
   }
 

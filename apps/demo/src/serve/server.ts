@@ -6,6 +6,7 @@
 // - The page needs no build step: its scripts are TypeScript, whose types are stripped when they are served.
 // - The page loads nothing from other hosts, and no other site can show it in a frame.
 // - A site that points its own name at this machine (DNS rebinding) cannot press a button.
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -39,11 +40,20 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 }
 
+/** What the page polls. It does not come from the cluster, so it is also right while that is silent or lost. */
+export interface Status {
+  readonly phase: 'starting' | 'running' | 'stalled' | 'lost'
+  /** The id of the latest cluster that has come up. */
+  readonly cluster?: string
+}
+
 export class PageServer implements Disposable {
   readonly #server: Server = createServer()
   readonly #host: string | undefined
   #api = Promise.withResolvers<Api>()
   #dashboardUrl = Promise.withResolvers<string>()
+  #status: Status = { phase: 'starting' }
+  #openApi: Api | undefined
   #chart: Promise<string> | undefined
 
   /** Throws UsageError if the port or the address cannot be had. */
@@ -78,11 +88,18 @@ export class PageServer implements Disposable {
 
   /** Starts to answer the requests for the gateway. */
   open(api: Api): void {
-    this.#api.resolve(api)
+    this.#api.resolve((this.#openApi = api))
+    this.#status = { phase: 'running', cluster: randomUUID() }
   }
 
-  /** Makes requests wait for the next gateway and dashboard. Those that wait already go on waiting for them. */
+  setStalled(isStalled: boolean): void {
+    if (this.#status.phase !== 'lost') this.#status = { ...this.#status, phase: isStalled ? 'stalled' : 'running' }
+  }
+
+  /** Ends the feeds of a lost cluster, and makes all requests wait for the next gateway and dashboard. */
   suspend(): void {
+    this.#status = { ...this.#status, phase: 'lost' }
+    void this.#openApi?.close()
     const [api, dashboardUrl] = [this.#api, this.#dashboardUrl]
     this.#api = Promise.withResolvers()
     this.#dashboardUrl = Promise.withResolvers()
@@ -113,6 +130,7 @@ export class PageServer implements Disposable {
   }
 
   async #file(name: string): Promise<string | Buffer | undefined> {
+    if (name === 'status.json') return JSON.stringify(this.#status)
     if (name === 'chart.json') return await (this.#chart ??= chart().then(drawn => JSON.stringify(drawn)))
     if (name === 'inter.woff2') return await readFile(new URL(FONT))
     if (!/^[a-z-]+\.(html|css|ts|svg)$/.test(name)) return undefined

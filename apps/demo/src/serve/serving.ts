@@ -24,7 +24,7 @@ import { Checker } from './checker.ts'
 import { display, type Show } from './display.ts'
 import { open } from './doors.ts'
 import { Logbook } from './logbook.ts'
-import { observeRunways, observeShards, sampleFlights } from './observers.ts'
+import { observeRunways, observeShards, sampleFlights, watchForStall } from './observers.ts'
 import { Operator } from './operator.ts'
 import type { Order } from './orders.ts'
 import { type Pace, paced } from './pace.ts'
@@ -116,6 +116,7 @@ async function run({ options, server, screen, lastLoss }: Stage, cluster: Cluste
     followRates(rates, pace, deps),
     observeShards(running, show, cluster.closing),
     observeRunways(running, replicaSet, show, cluster.closing),
+    watchForStall(running, isStalled => server.setStalled(isStalled), cluster.closing),
     traffic.failed,
     operator.failed,
     rejectIfExpelled(system),

@@ -33,7 +33,9 @@ export function FieldSearch({ route, view }: { route: Route; view: SearchedView 
         defaultValue={where ?? ''}
       />
       <button class="button">Search</button>
-      {fields.current.length > 0 && <p class="faint">Fields: {fields.current.join(', ')}. Values are case-sensitive.</p>}
+      {fields.current.length > 0 && (
+        <p class="faint">Fields: {fields.current.join(', ')}. Values are case-sensitive.</p>
+      )}
       {view?.incomplete != null && (
         <p role="status">
           <Status tone="warning">

@@ -28,7 +28,14 @@ const ServerNode = ({ node }: Server): VNode =>
 
 const SERVER_COLUMNS: readonly Column<Server>[] = [
   text('Server', row => row.server, { hrefOf: serverHref }),
-  { title: 'Runs on', cell: row => <><ServerNode {...row} /> {row.replicated && row.node && <span class="faint">(leader)</span>}</> },
+  {
+    title: 'Runs on',
+    cell: row => (
+      <>
+        <ServerNode {...row} /> {row.replicated && row.node && <span class="faint">(leader)</span>}
+      </>
+    ),
+  },
 ]
 
 function holderOf({ holders }: LockRow): string | null {

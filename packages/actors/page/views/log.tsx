@@ -61,8 +61,7 @@ export function Log({ route }: { route: Route }): VNode {
   // a gap concerns every kind, and every search
   const matches = (line: LogLine): boolean =>
     line.kind === 'gap' ||
-    (line.kind === (kind ?? line.kind) &&
-      matchesSearch(`${line.node} ${line.actor?.label ?? ''} ${line.text}`, search))
+    (line.kind === (kind ?? line.kind) && matchesSearch(`${line.node} ${line.actor?.label ?? ''} ${line.text}`, search))
   const empty =
     kind === undefined && search === '' ? 'Nothing yet. New lines appear here as they come.' : 'No line matches yet.'
   return (

@@ -110,7 +110,8 @@ export class EventLog {
     if (count > MAX_LINES_PER_SECOND) return
     // All views know a replacement by the number of the thread that it has replaced.
     const { thread } = data as { thread?: unknown }
-    const shown = typeof thread === 'number' ? { ...(data as object), thread: logicalThreadOf(this.#core, thread) } : data
+    const shown =
+      typeof thread === 'number' ? { ...(data as object), thread: logicalThreadOf(this.#core, thread) } : data
     this.#send(this.#lineOf(kind, draft(shown), data as object))
   }
 

@@ -110,7 +110,10 @@ export async function locksView(cluster: Cluster, query: ListQuery): Promise<Omi
   const { search = '', limit = DEFAULT_LIMIT } = query
   const { answers, unanswered } = await cluster.askAll('locks', { search, limit })
   const reports = answers.flatMap(({ node, value }) => value.map(report => ({ ...report, node })))
-  const byServer = Map.groupBy(reports.toSorted((a, b) => b.rank - a.rank), ({ server }) => server)
+  const byServer = Map.groupBy(
+    reports.toSorted((a, b) => b.rank - a.rank),
+    ({ server }) => server,
+  )
   const servers = Array.from(byServer.values(), all => {
     const leader = all.find(({ rank }) => !Number.isInteger(rank))
     const replicated = all[0]!.rank > 0
