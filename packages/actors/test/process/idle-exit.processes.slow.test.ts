@@ -137,7 +137,9 @@ test('allowExitOnIdle waits for a piped goAll, but not for a piped receive besid
         save: () => console.log('saved'),
       } })
       ${creating('threads: 0')}
-      await (await system.spawn(batch)).ask.start()`
+      await (await system.spawn(batch)).ask.start()
+      const begun = performance.now()
+      process.on('exit', () => performance.now() - begun > 5_000 && console.log('has waited for the receive'))`
   expect(await linesOf(main, /^.* dropped 1 pending pipe \(1 for batch.save\);.*$/)).toEqual(['saved'])
 })
 

@@ -92,13 +92,19 @@ export class AcceptedMessages {
     return busy
   }
   /** Waits until each actor has had nothing to do. Resolves with their `countTurns`. */
-  async settle(): Promise<number> {
-    const { directory, phase, nodes } = this.#core
+  async settle(all: Iterable<Cell> = this.#core.directory): Promise<number> {
+    const { phase, nodes } = this.#core
     // Until a leaving node retires, the others keep its pinned actors and its proxies busy.
     const serves = phase.isLeaving && nodes.hosting.some(({ state }) => state === 'up')
-    const cells = [...directory].filter(cell => hasUsersMessages(cell) && !(serves && roleOf(cell) !== 'actor'))
+    const cells = [...all].filter(cell => hasUsersMessages(cell) && !(serves && roleOf(cell) !== 'actor'))
     await Promise.all(this.#busyOf(cells).map(cell => OwedMessages.of(cell).idle()))
     return countTurns(cells)
+  }
+  /** Like `settle`, but without the actors that have nothing to do apart from a pipe. It has not kept the process alive. */
+  settleForExit(): Promise<number> {
+    const hasOnlyPipes = (cell: Cell): boolean =>
+      Boolean(cell.extra?.pipes?.size) && countWaiting([cell]) + openTurns(cell).length === 0
+    return this.settle([...this.#core.directory].filter(cell => !hasOnlyPipes(cell)))
   }
   #busyOf(cells: readonly Cell[]): Cell[] {
     const busy = cells.filter(isBusy)

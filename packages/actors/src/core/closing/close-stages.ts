@@ -45,11 +45,12 @@ export interface JobLimits {
   readonly isLast?: boolean
 }
 
+export type MessageStep = 'passOn' | 'handle' | 'finishTells' | 'settle' | 'settleForExit'
 export type CloseRequest =
   /** The thread replies with its `idleMark`. If it has one, the given threads first receive all of its frames. */
   | { readonly stage: 'idle'; readonly threads: readonly number[] }
   /** The thread replies after this step of `AcceptedMessages`, with its result. */
-  | { readonly stage: 'messages'; readonly step: 'passOn' | 'handle' | 'finishTells' | 'settle' }
+  | { readonly stage: 'messages'; readonly step: MessageStep }
   /** The thread replies when other nodes have its frames. */
   | { readonly stage: 'deliver'; readonly withinMs: number }
   /** The reply lists what the thread's actors have dropped, and those that have left messages from before the close. */
@@ -81,7 +82,7 @@ export type CloseRequest =
    * messages.
    */
   | { readonly stage: 'passOn' }
-  /** The thread replies once all its actors have stopped. The reply is true if it has resources to close. */
+  /** The thread replies once all its actors have stopped. */
   | { readonly stage: 'finish'; readonly graceMs: number }
   /** The thread replies with a counter that grows while its close makes progress, to detect a stall. */
   | { readonly stage: 'progress' }
@@ -89,6 +90,8 @@ export type CloseRequest =
   | { readonly stage: 'cutOff'; readonly of: 'all' | 'selected' }
   | { readonly stage: 'resources'; readonly withinMs: number }
 
+/** The reply to the stage `finish`. */
+export type Finished = { readonly hasResources: boolean; readonly hasDropped: boolean }
 /** The reply to the stage `dropped`. */
 export type Leftovers = [dropped: Dropped, unhandled: [actor: CutOff, messages: number][], hasCutTell: boolean]
 
@@ -387,10 +390,10 @@ export class CloseStages {
     await Promise.all(others.map(thread => handoffs.senders.flushed(thread)))
   }
 
-  async #finish(graceMs: number): Promise<boolean> {
+  async #finish(graceMs: number): Promise<Finished> {
     this.beginLastStage()
     await stopAll(this.#core, graceMs)
-    return !resourcesOf(this.#core).isEmpty
+    return { hasResources: !resourcesOf(this.#core).isEmpty, hasDropped: !this.dropped.isEmpty }
   }
 
   #noteUnhandled(): void {

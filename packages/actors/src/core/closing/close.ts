@@ -11,7 +11,7 @@
 import { checkOptions } from '../../client/check-options.ts'
 import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
-import type { CloseRequest, JobLimits, Leftovers, Ranked } from './close-stages.ts'
+import type { CloseRequest, Finished, JobLimits, Leftovers, MessageStep, Ranked } from './close-stages.ts'
 import { logDropped } from './dropped-messages.ts'
 import { CAUSED_MESSAGES_MS, STALL_TIMEOUT_MS } from '../supervision/orderly-stop.ts'
 import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
@@ -41,6 +41,8 @@ export interface Ending {
   readonly finishesJobs: boolean
   /** True for a `close()` without a signal or a leave. Scripts and tests end so, and must not wait long in vain. */
   readonly isPlainClose: boolean
+  /** True if the system closes by itself, as the program is done. */
+  readonly isIdleExit: boolean
   /** The other living threads of this process. */
   readonly threads: () => readonly number[]
   /** Another thread's count of unfinished hooks, even if that thread is blocked or lost. */
@@ -140,8 +142,8 @@ export class Close {
   #isUnsettled = false
   /** True if `finishWork` has found no message, turn, goroutine or hook on any thread. */
   wasIdle = false
-  /** For each thread that has finished the last stage: whether it has resources to close. */
-  readonly #hasResources = new Map<number, boolean>()
+  /** For each thread that has finished the last stage: what is left to do there. */
+  readonly #finished = new Map<number, Finished>()
 
   constructor(core: ClosingThread, ending: Ending) {
     this.#core = core
@@ -166,7 +168,8 @@ export class Close {
     const { platform } = this.#core
     const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
     const until = platform.now() + messagesMs
-    const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
+    const { handlerMs = Infinity } = this.#ending.deadline
+    const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= Math.min(lastStallMs, handlerMs)
     // Services end first, so that a handler's send recalls them. Only then do they read their channels to the end.
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
@@ -175,7 +178,8 @@ export class Close {
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
     // The turn of an earlier tell gets as long as a job. Its last seconds are those of the caused messages.
-    const tells = { isLate: () => platform.now() >= jobs.until - CAUSED_MESSAGES_MS, blockedMs }
+    const tellsUntil = Math.min(jobs.until, platform.now() + handlerMs) - CAUSED_MESSAGES_MS
+    const tells = { isLate: () => platform.now() >= tellsUntil, blockedMs }
     const tellsEnded = hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
     await Promise.all([this.finishJobs(jobs), tellsEnded, other])
     const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)
@@ -207,8 +211,10 @@ export class Close {
     const first = await look(threads)
     if (first.includes(undefined) || (await look([])).some((mark, at) => mark !== first[at])) return false
     if (this.#ending.threads().some(thread => !threads.includes(thread))) return false
-    // From the stage `jobs` on, no timer can start one.
-    return !(await this.finishJobs({ until: this.#core.platform.now() + this.#times.jobsMs }))
+    // From the stage `jobs` on, no timer can start one. One that has just started counts in `hasHooks`.
+    const jobs = { stage: 'jobs', until: this.#core.platform.now() } as const
+    if (this.#ending.finishesJobs) for (const thread of threads) this.#send(thread, jobs).catch(() => {})
+    return true
   }
   /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */
   async #handleEarlier(limits: MessageLimits): Promise<boolean> {
@@ -226,14 +232,14 @@ export class Close {
   /** A message may reach an actor that a step has left behind, so only a step without any turn shows that none is left. */
   async #handleCaused(limits: MessageLimits): Promise<void> {
     for (let steps = 0, before = NaN; !limits.isLate(); steps++) {
-      const turns = await this.#messageStep('settle', limits)
+      const turns = await this.#messageStep(this.#ending.isIdleExit ? 'settleForExit' : 'settle', limits)
       if (turns === before) return
       before = turns
       if (steps > 1) await this.#core.sleep(Math.min(steps / 4, MAX_SETTLE_PAUSE_MS))
     }
   }
   /** Resolves with the sum of the threads' results. */
-  async #messageStep(step: 'passOn' | 'handle' | 'settle', limits: MessageLimits): Promise<number> {
+  async #messageStep(step: MessageStep, limits: MessageLimits): Promise<number> {
     // A spawn or a move may have started a thread on demand.
     this.threads.push(...this.#ending.threads().filter(thread => !this.threads.includes(thread)))
     const threads = this.threads.filter(thread => !this.#areSilent([thread], limits.blockedMs))
@@ -259,7 +265,7 @@ export class Close {
   /** Logs what the actors have dropped, and records those that have left earlier messages. Resolves with their number. */
   async reportDropped(): Promise<number> {
     if (this.#ending.messages === 'drop') return 0
-    const threads = this.#responsive
+    const threads = this.#responsive.filter(thread => !this.wasIdle || this.#finished.get(thread)?.hasDropped !== false)
     const givesUp: GivesUp = (waitedMs, waiting) =>
       this.#areSilent(waiting, Math.min(CUT_OFF_TIMEOUT_MS, this.#times.totalMs)) || waitedMs >= CUT_OFF_TIMEOUT_MS
     if (this.#isUnsettled) await this.#ask(threads, { stage: 'flush', threads }, givesUp)
@@ -374,12 +380,12 @@ export class Close {
   /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
   async finish(): Promise<void> {
     for (let threads = this.threads; threads.length > 0; this.threads.push(...threads)) {
-      for (const [thread, hasResources] of await this.#finishOn(threads)) this.#hasResources.set(thread, hasResources)
+      for (const [thread, finished] of await this.#finishOn(threads)) this.#finished.set(thread, finished)
       // A spawn or a move during the close may have started a thread on demand.
       threads = this.#ending.threads().filter(thread => !this.threads.includes(thread))
     }
   }
-  #finishOn(threads: readonly number[]): Promise<Map<number, boolean>> {
+  #finishOn(threads: readonly number[]): Promise<Map<number, Finished>> {
     const graceMs = this.#times.turnsMs.close
     return this.#ask(threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
       const { totalMs, lastStallMs } = this.#times
@@ -414,7 +420,7 @@ export class Close {
   async closeResources(): Promise<void> {
     this.#ending.onActorsStopped?.()
     const withinMs = this.#times.resourcesMs
-    const threads = this.#responsive.filter(thread => this.#hasResources.get(thread) !== false)
+    const threads = this.#responsive.filter(thread => this.#finished.get(thread)?.hasResources !== false)
     await Promise.all([
       this.#ask(threads, { stage: 'resources', withinMs }, waitedMs => waitedMs >= withinMs + REPLY_MARGIN_MS),
       this.#core.offloads.closeResources(withinMs),

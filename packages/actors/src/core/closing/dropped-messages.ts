@@ -51,6 +51,9 @@ export class DroppedMessages {
           this.#add('message', nameOf(address, cell.core.platform.methods.text(head >> METHOD_SHIFT)))
   }
 
+  get isEmpty(): boolean {
+    return this.#counts.size === 0
+  }
   get #isClosing(): boolean {
     return this.#core.phase.isStopping || this.#core.phase.isRetired
   }

@@ -66,6 +66,8 @@ export class Shutdown {
   cluster: ClusterMember | undefined
   /** Set once the process ends for another reason than a call of the program. */
   cause: 'signal' | 'idle' | undefined
+  /** The `handlerMs` of each deadline from now on. */
+  handlerMs: number | undefined
   /** True if the shutdown has cut a job, a shield or a step. */
   hasCutWork = false
   readonly #core: HostingThread
@@ -219,7 +221,7 @@ export class Shutdown {
   }
 
   #deadlineIn(ms: number, isFirm = true): Deadline {
-    return { at: this.#core.platform.now() + ms, isFirm }
+    return { at: this.#core.platform.now() + ms, isFirm, handlerMs: this.handlerMs }
   }
   #ending(deadline: Deadline, messages: Ending['messages'], isOvertaken: () => boolean): Ending {
     const { threads, hooksOn, actorsOn, onActorsStopped } = this.#process
@@ -229,6 +231,7 @@ export class Shutdown {
       deadline,
       messages,
       isPlainClose: this.cause === undefined && !this.#isLeave,
+      isIdleExit: this.cause === 'idle',
       // An idle process has no job, only services that wait.
       finishesJobs: messages === 'handle' && this.cause !== 'idle' && !this.#core.closeStages.endsJobs,
       threads,
