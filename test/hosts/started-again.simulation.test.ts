@@ -29,6 +29,9 @@ const TIMERS = {
   'set, cancel that, set, then cancel the old one': 1,
   'set after an await': 1,
   'a chain of after': 1,
+  'a chain that begins at once': 1,
+  'a chain through a pipe': 1,
+  'a period that changes': 1,
   'a channel and a ref as arguments': 1,
 } satisfies Partial<Record<PlanName, number>>
 const PLANS = Object.keys(TIMERS) as (keyof typeof TIMERS)[]
@@ -131,9 +134,9 @@ test.for([
 )
 
 test.for([
-  ['after, sooner after a move', [1, 2, 2]],
-  ['after, later after a move', [0, 1, 2]],
-] as const)('a timer with other ms replaces none: %s', ([plan, expected]) =>
+  ['after, sooner after a move', [1, 1, 1]],
+  ['after, later after a move', [0, 0, 1]],
+] as const)('a timer with other ms replaces the one of the earlier hook: %s', ([plan, expected]) =>
   simulateNodes(
     1,
     async cluster => {
@@ -146,6 +149,19 @@ test.for([
     },
     { nodes: 2, threads: 0 },
   ),
+)
+
+test.for([
+  ['set, then cancel that', 'every', 'tick', 40],
+  ['after, sooner after a move', 'after', 'late', 2],
+] as const)('a started hook that does "%s" leaves the timer of a call alone', ([plan, act, what, calls]) =>
+  simulate(1, async sim => {
+    const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
+    await ref.ask.act(act)
+    await ref.move(thread(1))
+    await sim.sleep(40_500)
+    expect(await ref.ask.count(what)).toBe(calls)
+  }),
 )
 
 test('a timer with other arguments replaces none', () =>

@@ -78,8 +78,20 @@ describe.each(STRATEGIES)('%s', strategy => {
         const noted = broadcast(ref, 'numbers', 'key')
         const after = ref.ask.who('key')
         expect(await noted).toEqual([range(10)])
-        expect(await after).not.toBe(before)
+        // A member that a fault ends starts afresh in place, and keeps its id.
+        expect((await after) === before).toBe(end !== 'loses its thread' && end !== 'stops itself')
       }
+    }),
+  )
+
+  test.each(['stop', 'escalate', 'overrun'])('the waiting messages of a member survive a fault that ends it: %s', LIMITS, how =>
+    search(async sim => {
+      const ref = await open(sim, { strategy })
+      ref.tell.note('key', -1)
+      if (how === 'overrun') ref.tell.overrun('key')
+      else ref.tell.fail(how)
+      for (const number of range(10)) ref.tell.note('key', number)
+      expect(await ref.ask.numbers('key')).toEqual(range(10))
     }),
   )
 

@@ -243,19 +243,18 @@ function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, 
   if (core.phase.isStopping) return
   // An input can take a member's thread down. That is no reason to refuse all later inputs.
   const isLostAtWork = ended.why === 'lost' && state.members[slot]!.hasStarted === true
-  if (ended.why !== 'stopped' && !isLostAtWork) {
-    const now = ctx.elapsed()
-    state.failures = [...state.failures.filter(at => now - at < FAILURE_WINDOW_MS), now]
-    if (state.failures.length > Math.max(MIN_FAILURES_TO_STOP, state.members.length)) {
-      throw new PoolFailed(
-        `${state.failures.length} members have failed within ${FAILURE_WINDOW_MS} ms; the last: ${ended.error}`,
-      )
-    }
-  }
+  if (ended.why !== 'stopped' && !isLostAtWork) countFailure(ctx, ended.error)
   if (ended.why === 'lost') cell!.extra?.feed?.onChangedElsewhere(true) // its last events may be lost with it
   state.slots.delete(ended.actor)
   spawnMember(ctx, behavior, slot)
   void untilAlive(cell!, slot)
+}
+/** Throws PoolFailed if members have failed too often. */
+function countFailure(ctx: RouterContext, error: string | undefined): void {
+  const [{ state }, now] = [ctx, ctx.elapsed()]
+  state.failures = [...state.failures.filter(at => now - at < FAILURE_WINDOW_MS), now]
+  if (state.failures.length <= Math.max(MIN_FAILURES_TO_STOP, state.members.length)) return
+  throw new PoolFailed(`${state.failures.length} members have failed within ${FAILURE_WINDOW_MS} ms; the last: ${error}`)
 }
 
 // ── checks ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -432,11 +431,14 @@ async function membersReady(ctx: RouterContext): Promise<void> {
  * report, which then stands for `finished` turns.
  */
 function noteBacklog(
-  { state, sender }: RouterContext,
+  ctx: RouterContext,
   backlog: number | string,
   sentBefore?: number,
   finished = 1,
+  error?: string,
 ): void {
+  const { state, sender } = ctx
+  if (error !== undefined) countFailure(ctx, error)
   const member = state.members[state.slots.get(typeof backlog === 'string' ? backlog : (sender?.id ?? '')) ?? -1]
   if (member === undefined) return
   if (typeof backlog === 'string') member.aliveAt = undefined

@@ -22,7 +22,7 @@ import { checkEarlyReply } from './early-reply.ts'
 import { Inbox } from './messages/inbox.ts'
 import { TellOrder } from './messages/tell-order.ts'
 import { indexerOf } from './indexes/indexer.ts'
-import { InheritedWork } from './inherited-work.ts'
+import { adoptChildren, hasAny, type LeftWork, resumeWork, setWorkAside, workInMailbox } from './inherited-work.ts'
 import { type Origin, runningOrigin } from './origin.ts'
 import { bodyOf, type EventBody } from './messages/message-body.ts'
 import type { Probation } from './probation.ts'
@@ -79,10 +79,10 @@ export class Activation implements ActorTransactions, CommitOwner {
   hasRunawayTurn = false
   /** Set if another process keeps the key, so that this activation has not claimed it. */
   visit: Visit | undefined = undefined
-  /** The work that the activation before this one has left after a timeout, until `started` has run. */
-  inherited: InheritedWork | undefined
+  /** True if a timeout has ended the activation before this one, which has passed work on. */
+  readonly hasInheritedWork: boolean
   /** Set after a timeout: the work for the next activation. */
-  #leftWork: InheritedWork | undefined = undefined
+  #leftWork: LeftWork | undefined = undefined
 
   /** Starts to claim the key of the cell. */
   constructor(cell: Cell, behavior: BehaviorValue, hooks: PersistenceHooks, why: Started) {
@@ -115,8 +115,9 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.thread.register(extra.as!, false)
     this.lifecycle = new KeyLifecycle(this, previous?.isForgotten === true ? 'spawned' : why)
     this.thread.memory.awake.add(this)
-    this.inherited = previous === undefined ? InheritedWork.takeFor(cell) : previous.#leftWork
-    this.inherited?.resumeIn(cell)
+    const work = previous === undefined ? workInMailbox(cell) : previous.#leftWork
+    this.hasInheritedWork = work !== undefined
+    if (work !== undefined) resumeWork(cell, work)
   }
 
   get id(): ActorId {
@@ -207,10 +208,17 @@ export class Activation implements ActorTransactions, CommitOwner {
   }
   keepWork(): void {
     this.takeBackEndedTurn()
-    this.#leftWork = new InheritedWork(this)
+    this.#leftWork = setWorkAside(this)
   }
-  passWorkOn(router: Cell): boolean {
-    return this.#leftWork?.leaveAt(router, this.key) === true
+  get hasLeftWork(): boolean {
+    return this.#leftWork !== undefined
+  }
+  takeLeftWork(isPassedOn: boolean): LeftWork | undefined {
+    const work = this.#leftWork
+    if (isPassedOn) return work && hasAny(work) ? work : undefined
+    this.#leftWork = undefined
+    if (work !== undefined) adoptChildren(this.cell, work)
+    return undefined
   }
   proceed(): void {
     turns.proceed(this.cell)

@@ -1,87 +1,111 @@
-// Passes the timers and subscriptions that calls have set to a key's next activation, after a turn has timed out. That
-// turn's handler may still run, so its actor ends, and the key gets a new one.
+// Passes the timers, subscriptions, watches, pipes and children of earlier calls to a key's next activation, after a turn
+// has timed out. That turn's handler may still run, so its actor ends, and the key gets a new one.
 //
 // Invariants:
 // - What the expired turn has set is taken back first, and what `started` has set is left to its next run.
 // - Timers and subscriptions keep their numbers, so a handle in the state and the publisher still know them.
-// - The next actor has its own copies, as the refs of the ended one send nothing.
+// - The work is plain data in the first message to the next actor, so it follows a shard that has moved.
+import { ActorRef } from '../core/actors/ref.ts'
+import { WAKE } from '../core/behaviors/built-in.ts'
 import { type SubscriptionData, unsubscribeAll } from '../core/feeds/actor-subscriptions.ts'
 import { threadOf } from '../core/feeds/thread.ts'
 import { METHOD_SHIFT, TIMED } from '../core/frames/message.ts'
+import * as deathWatch from '../core/supervision/death-watch.ts'
+import { childLabel } from '../core/supervision/standing-work.ts'
 import type { Cell } from '../core/turns/cell.ts'
-import type { WorkOrigin } from '../core/turns/extra.ts'
+import { unlink, type WorkOrigin } from '../core/turns/extra.ts'
 import type { TakenMessage } from '../core/turns/queues/mailbox.ts'
-import { nextPeriod, UserTimer } from '../core/turns/self-calls.ts'
+import { nextPeriod, type TimerData, UserTimer, type WatchData } from '../core/turns/self-calls.ts'
 import type { Activation } from './activation.ts'
 
-/** By shard and key: the work that waits for the key's next actor. */
-const waiting = new WeakMap<Cell, Map<string, InheritedWork>>()
+export interface LeftWork {
+  readonly timerCount: number
+  readonly origins: [name: string, origin: WorkOrigin][]
+  readonly timers: [data: TimerData, ms: number | undefined, isAwaited: boolean][]
+  readonly subscriptions: SubscriptionData[]
+  readonly watches: WatchData[]
+  readonly children: ActorRef[]
+  /** The events and piped results that have arrived, and whose handlers have not run. */
+  readonly calls: [method: string, args: unknown[]][]
+}
 
-export class InheritedWork {
-  readonly #timerCount: number
-  readonly #origins: Map<string, WorkOrigin>
-  readonly #timers: UserTimer[]
-  readonly #subscriptions: SubscriptionData[]
-  /** The events that have arrived, and whose handlers have not run. */
-  readonly #events: [method: number, args: unknown[]][] = []
+export const hasAny = ({ timers, subscriptions, watches, children, calls }: LeftWork): boolean =>
+  [timers, subscriptions, watches, children, calls].some(list => list.length > 0)
 
-  /** Takes the work from an actor whose incarnation is about to end. */
-  constructor(activation: Activation) {
-    const { cell, core } = activation
-    const { methods } = core.platform
-    const { timerCount, origins, timers, subscriptions, systemQueue } = cell.extra!
-    const isOfCall = (handler: string): boolean => origins?.get(handler) === 'message'
-    this.#timerCount = timerCount
-    this.#origins = new Map(origins)
-    this.#timers = [...(timers?.values() ?? [])].filter(one => one.isAwaited || isOfCall(methods.text(one.method)))
-    this.#subscriptions = [...(subscriptions ?? [])].filter(([, one]) => one.isAwaited ?? isOfCall(one.method))
-    for (const [token] of this.#subscriptions) subscriptions!.delete(token)
-    activation.bypass(() => unsubscribeAll(cell))
-    const handlers = new Set(this.#subscriptions.map(([, { method }]) => methods.intern(method)))
-    for (const call = {} as TakenMessage; systemQueue !== undefined && systemQueue.count > 0;) {
-      systemQueue.take(call)
-      const method = call.head >> METHOD_SHIFT
-      if ((call.head & TIMED) === 0 && handlers.has(method)) this.#events.push([method, call.argument as unknown[]])
-    }
+/** Takes the work from an actor whose incarnation is about to end. */
+export function setWorkAside(activation: Activation): LeftWork {
+  const { cell, core } = activation
+  const extra = cell.extra!
+  const { methods } = core.platform
+  const isOfCall = (name: string): boolean => extra.origins?.get(name) === 'message'
+  const subscriptions = [...(extra.subscriptions ?? [])].filter(([, one]) => one.isAwaited ?? isOfCall(one.method))
+  for (const [token] of subscriptions) extra.subscriptions!.delete(token)
+  activation.bypass(() => unsubscribeAll(cell))
+  for (const pipe of extra.pipes?.values() ?? []) pipe.goesToKey = isOfCall(pipe.method)
+  const children = [...extra.children().map(({ address }) => address), ...(extra.remoteChildren?.values() ?? [])].filter(
+    child => isOfCall(childLabel(child)),
+  )
+  for (const { id, present } of children) {
+    extra.remoteChildren?.delete(id)
+    if (present === undefined) continue
+    unlink(cell, present as Cell)
+    ;(present as Cell).parent = undefined // so a close stops it meanwhile
   }
+  return {
+    timerCount: extra.timerCount,
+    origins: [...(extra.origins ?? [])],
+    timers: [...(extra.timers?.values() ?? [])]
+      .filter(({ isAwaited, method }) => isAwaited || isOfCall(methods.text(method)))
+      .map(timer => [timer.data(), timer.ms, timer.isAwaited]),
+    subscriptions,
+    watches: Array.from(extra.watching?.values() ?? [], watch => watch.data()).filter(([, name]) => isOfCall(name)),
+    children: children.map(child => new ActorRef(child, undefined)),
+    calls: takeCalls(cell).filter(([name]) => isOfCall(name) || subscriptions.some(([, one]) => one.method === name)),
+  }
+}
+function takeCalls({ core, extra }: Cell): LeftWork['calls'] {
+  const calls: LeftWork['calls'] = []
+  const { methods } = core.platform
+  for (const call = {} as TakenMessage; extra!.systemQueue?.count; ) {
+    extra!.systemQueue.take(call)
+    if ((call.head & TIMED) === 0) calls.push([methods.text(call.head >> METHOD_SHIFT), call.argument as unknown[]])
+  }
+  for (const call of extra!.endNotices?.calls ?? []) if ('args' in call) calls.push([methods.text(call.method), call.args])
+  return calls
+}
 
-  /** Keeps the work for the next actor that this shard spawns for the key. Returns false if there is none. */
-  leaveAt(shard: Cell, key: string): boolean {
-    if (this.#timers.length + this.#subscriptions.length === 0) return false
-    waiting.set(shard, (waiting.get(shard) ?? new Map<string, InheritedWork>()).set(key, this))
-    return true
-  }
-  static takeFor({ parent, extra }: Cell): InheritedWork | undefined {
-    const byKey = parent?.cell && waiting.get(parent.cell as Cell)
-    const work = byKey?.get(extra!.as!.key)
-    byKey?.delete(extra!.as!.key)
-    return work
-  }
+/** Returns the work that the key's previous actor has sent to this new one. */
+export function workInMailbox({ core, extra, mailbox }: Cell): LeftWork | undefined {
+  const queue = extra!.interleavedQueue ?? mailbox
+  if (!queue?.count || queue.peek() >> METHOD_SHIFT !== core.platform.methods.intern(WAKE)) return undefined
+  const work = queue.argumentAt(0) as Partial<LeftWork> | undefined
+  return work?.timers === undefined ? undefined : (work as LeftWork)
+}
 
-  /** Call this before `started`, which then renews the equal timers and subscriptions, as after a move. */
-  resumeIn(cell: Cell): void {
-    const { core } = cell
-    const extra = cell.extra!
-    const now = core.platform.now()
-    extra.timerCount = Math.max(extra.timerCount, this.#timerCount)
-    extra.origins = this.#origins
-    for (const old of this.#timers) {
-      const [number, , args, period] = old.data()
-      const timer = new UserTimer(cell, number, old.method, core.copyFor(args, cell) as unknown[], period)
-      timer.ms = old.ms
-      timer.isAwaited = old.isAwaited
-      ;(extra.timers ??= new Map()).set(number, timer)
-      core.timers.set(timer, period === undefined || old.due > now ? old.due : nextPeriod(old.due, period, now))
-    }
-    const subscriptions = core.copyFor(this.#subscriptions, cell) as SubscriptionData[]
-    threadOf(cell).feeds.take(cell, [undefined, subscriptions], false)
-    for (const [method, args] of this.#events) cell.notify(method, core.copyFor(args, cell) as unknown[])
+/** Call this before `started`, which then renews the equal timers and subscriptions, as after a move. */
+export function resumeWork(cell: Cell, left: LeftWork): void {
+  const core = threadOf(cell)
+  const extra = cell.extra!
+  const { methods } = core.platform
+  const now = core.platform.now()
+  const work = core.copyFor(left, cell) as LeftWork // the refs of an ended actor send nothing
+  extra.timerCount = Math.max(extra.timerCount, work.timerCount)
+  extra.origins = new Map(work.origins)
+  for (const [[number, method, args, period, { at }], ms, isAwaited] of work.timers) {
+    const timer = Object.assign(new UserTimer(cell, number, methods.intern(method), args, period), { ms, isAwaited })
+    ;(extra.timers ??= new Map()).set(number, timer)
+    core.timers.set(timer, period === undefined || at > now ? at : nextPeriod(at, period, now))
   }
-  /** A `started` hook may set a call's timer again from the state, with the time that is left. That one replaces it. */
-  onStarted({ extra }: Cell): void {
-    const timers = [...(extra!.timers?.values() ?? [])]
-    const isNew = ({ number }: UserTimer): boolean => number > this.#timerCount
-    const renewed = new Set(timers.filter(isNew).map(({ method }) => method))
-    for (const timer of timers) if (!isNew(timer) && renewed.has(timer.method)) timer.cancel()
+  core.feeds.take(cell, [undefined, work.subscriptions], false)
+  for (const [method, args] of work.calls) cell.notify(methods.intern(method), args)
+  for (const [{ address }, method, args, how] of work.watches) {
+    deathWatch.watch(cell, address, methods.intern(method), args, how)
+  }
+  adoptChildren(cell, work)
+}
+export function adoptChildren(cell: Cell, { children }: LeftWork): void {
+  for (const { address } of children) {
+    ;(cell.extra!.remoteChildren ??= new Map()).set(address.id, address)
+    threadOf(cell).calls.parented(address, cell.address)
   }
 }

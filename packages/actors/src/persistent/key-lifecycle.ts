@@ -10,6 +10,7 @@ import type { Context } from '../core/context/context.ts'
 import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping } from '../core/supervision/stop.ts'
 import { reincarnate } from '../core/supervision/lifecycle.ts'
+import { replaceEarlierTimers } from '../core/supervision/renewed-work.ts'
 import { markOwnEnd } from '../core/supervision/returned-messages.ts'
 import { watchForDoubledGoroutines } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
@@ -193,8 +194,8 @@ export class KeyLifecycle {
   #start(serve: () => void): void {
     const { cell, behavior, storedState, data, startReminders } = this.#activation
     const started = (): void => {
-      this.#activation.inherited?.onStarted(cell)
-      this.#activation.inherited = undefined
+      // After a timeout, a hook may set a call's timer again from the state, with the time that is left.
+      replaceEarlierTimers(cell, this.#activation.hasInheritedWork)
       if (this.#mayServe(this.#ownership.started(this.#conditions))) serve()
     }
     if (behavior.started === undefined) {

@@ -37,7 +37,7 @@ import {
 import { carriedKeys, chooseDrainTarget, closing, FLUSH, handOver, isEnding, isWorking } from '@troupe/actors/internal'
 import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from '@troupe/actors/internal'
 import { singletonStanding, sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
-import type { FetchOutcome } from '@troupe/actors/internal'
+import { ACTOR_ENDS, type FetchOutcome, RETURNED } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
@@ -178,9 +178,19 @@ declareTraits(shard, {
 /** Returns false if the shard has asked for the end itself. */
 function holdKey({ live }: State, key: string, id: string): boolean {
   const actor = live.get(key)
-  if (actor?.ending !== false || actor.child.id !== id) return false
-  return (actor.ending = true)
+  if (actor?.child?.id !== id) return false
+  if (actor.resting === 'asked') actor.resting = 'ending'
+  return !actor.ending && (actor.ending = true)
 }
+/** Handles `ACTOR_ENDS`. The stop tells the actor that it has all the messages that it will get. */
+function confirmEnd({ state }: Ctx, key: string, id: string): boolean {
+  holdKey(state, key, id)
+  const { child } = state.live.get(key) ?? {}
+  if (child?.id === id) child.stop().catch(() => {})
+  return child?.id === id
+}
+/** The name under which the gate parks a key's `RETURNED` messages, apart from its later ones. */
+const returnedOf = (key: string): string => `${key}\0returned`
 
 const savesKeysOf = (inner: AnyBehavior): boolean => !isHosted(inner) && hasCheckpoint(inner)
 
@@ -227,7 +237,12 @@ function nextOwner(ctx: Ctx, { shards }: GroupSettings): string | undefined {
 
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
   return (ctx, key, method, ...args) => {
-    if (method === FLUSH) return flushed(ctx, inner, settings, key, args[0])
+    if (method === FLUSH)
+      return args[0] === ACTOR_ENDS ? confirmEnd(ctx, key, args[1] as string) : flushed(ctx, inner, settings, key, args[0])
+    if (method === RETURNED) {
+      if (ctx.state.live.get(key)?.child.id === args[0]) return keyGate(ctx, settings.group).hold(ctx, returnedOf(key))
+      ;[, method, ...args] = args as [string, string, ...unknown[]]
+    }
     const child = receiverFor(ctx, inner, settings, key)
     if (child !== undefined) handOver(ctx, child, method, args)
   }
@@ -408,11 +423,11 @@ async function keepState(
   const ends = isBusy ? false : await askToStop(ctx, inner, actor.child).catch(() => undefined)
   if (typeof ends === 'object') all.set(key, ends)
   ctx.state.save?.(key)
-  const hasEnded = actor.resting === 'ended'
+  const { resting } = actor
   actor.resting = undefined
-  if (hasEnded) ended(ctx, inner, settings, key)
+  if (resting === 'ended') ended(ctx, inner, settings, key)
   // passivation failed: the actor is busy, or its mailbox full
-  else if (!ends) resume(ctx, settings, key, { ...actor, used: ctx.now() })
+  else if (!ends && resting !== 'ending') resume(ctx, settings, key, { ...actor, used: ctx.now() })
 }
 /** Resolves with the actor's state or with true if it stops. */
 async function askToStop(ctx: Ctx, inner: AnyBehavior, child: UntypedRef): Promise<KeptState | boolean | undefined> {
@@ -438,7 +453,8 @@ function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: strin
   live.delete(key)
   ctx.state.save?.(key)
   if (settings.isSingleton && persistentName(inner) !== undefined) ctx.state.sweepTimer ??= startSweeps(ctx, settings)
-  keyGate(ctx, settings.group).release(key)
+  // What is released last comes first.
+  for (const name of [key, returnedOf(key)]) keyGate(ctx, settings.group).release(name)
 }
 /** Starts a key's actor. Returns undefined if this node has left the cluster. */
 function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor | undefined {

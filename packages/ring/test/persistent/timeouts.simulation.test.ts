@@ -1,5 +1,5 @@
 // A turn that times out is taken back. The key keeps its mailbox, and what earlier calls have set.
-import { after, event, select, type Timer } from '@troupe/actors'
+import { after, behavior, event, type Ref, select, thread, type Timer } from '@troupe/actors'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { type AnyKey, type Ctx, outcome, run, script, witnessOf } from './script.ts'
 
@@ -128,3 +128,53 @@ test('an interval whose turns always time out does not keep messages from the ke
     expect(await a.ask.add(1)).toBe(1)
     await a.ask.cancel()
   }))
+
+describe.each([0, 1])('a timeout ends no work of earlier calls, with children on thread %i', at => {
+  const tally = behavior(import.meta, {
+    name: `tally${at}`,
+    state: () => ({ count: 0 }),
+    handlers: { add: ctx => select({ late: after(100) }).then(() => void heard.push(++ctx.state.count)) },
+  })
+  type Tally = Ref<typeof tally>
+  const hire = (ctx: Ctx): Tally => ctx.spawn(tally, undefined, { on: thread(at) })
+
+  test.each(['hang', 'hangInRead'])('a child keeps its mailbox and state through %s, and ends with the key', hang =>
+    run(script({ ...handlers, hire }, { options }), async ({ sim, a }) => {
+      const child = (await a.ask.hire()) as Tally
+      for (const _ of upTo(2)) a.tell[hang]()
+      for (const _ of upTo(40)) child.tell.add()
+      await sim.sleep(5_000)
+      expect(heard).toEqual(upTo(41).slice(1))
+      await a.stop()
+      await expect(child.ask.add()).rejects.toMatchObject({ code: 'stopped' })
+    }),
+  )
+  test('a child of started handles its messages before the hook replaces it', () => {
+    function started(ctx: Ctx): void {
+      if (ctx.state.count++ > 0) return
+      const child = hire(ctx)
+      for (const _ of upTo(40)) child.tell.add()
+    }
+    return run(script(handlers, { options, started }), async ({ sim, a }) => {
+      a.tell.hang()
+      await sim.sleep(6_000)
+      expect(heard).toHaveLength(40)
+    })
+  })
+  test.each(['hang', 'hangInRead'])('a watch and a pipe call their handlers after %s', hang => {
+    function plan(ctx: Ctx, other: Tally): void {
+      ctx.watch(other, 'note', 'watch')
+      ctx.pipe(select({ late: after(2_000) }), 'note', 'pipe')
+    }
+    const note = (_ctx: Ctx, what: string): void => void heard.push(what)
+    return run(script({ ...handlers, plan, note }, { options }), async ({ sim, a }) => {
+      const other = await sim.spawn(tally, undefined, { on: thread(at) })
+      await a.ask.plan(other)
+      a.tell[hang]()
+      await sim.sleep(3_000)
+      await other.stop()
+      await sim.sleep(1_000)
+      expect(heard).toEqual(['pipe', 'watch'])
+    })
+  })
+})

@@ -72,6 +72,8 @@ export interface SendState {
    * therefore cannot see that the actor is busy.
    */
   hasCalledItself: boolean
+  /** True once a key's actor has called `ctx.self.stop()`, which its router does not see. */
+  stopsItself: boolean
   /** True once a key has sent a message, whose receiver may keep its address (core/moving/carried-keys.ts). */
   hasSent: boolean
   /** Set if this actor is a proxy that forwards messages to a sharded or replicated group: that group. */

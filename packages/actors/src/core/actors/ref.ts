@@ -188,7 +188,10 @@ export class ActorRef {
     if (!isSelf) flush(this.owner) // Send the calling actor's held-back tells first, so the stop cannot overtake them.
     const { address } = this
     const { core } = address
-    const stop = (): Promise<void> => core.stop(address, drain, isSelf ? undefined : this.owner)
+    const stop = (): Promise<void> => {
+      if (isSelf && drain && this.owner.extra?.as !== undefined) this.owner.extra.stopsItself = true
+      return core.stop(address, drain, isSelf ? undefined : this.owner)
+    }
     const ownTurn = isSelf ? this.owner.extra?.transactions?.ownTurn() : undefined
     if (ownTurn !== undefined) return Promise.resolve(ownTurn.onCommit(() => void stop()))
     core.turnTracker?.running?.stops(this.id)

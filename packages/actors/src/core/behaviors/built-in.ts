@@ -34,6 +34,10 @@ export const isRetriedMethod = (method: string): boolean =>
 export const FLUSH = '~flush'
 /** An argument of `FLUSH`, which asks the router to passivate the key's actor if it is idle. */
 export const PASSIVATE_IF_IDLE = 'idle'
+/** An argument of `FLUSH`, before an actor's id: that actor of the key ends (core/supervision/returned-messages.ts). */
+export const ACTOR_ENDS = 'ends'
+/** Wraps a message that an ending actor returns to its shard. The arguments are the actor's id, the method and its own. */
+export const RETURNED = '~returned'
 
 const CALLER_PREFIX = '~as '
 /**

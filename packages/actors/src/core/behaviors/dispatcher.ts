@@ -25,7 +25,7 @@ export type ChildrenReady = (cell: unknown) => Promise<void>
 
 /**
  * The property key of a function in the behavior of a dispatcher's child. It is called when the child has a fault or is
- * asked to stop, before any caller hears of that.
+ * asked to stop, before any caller hears of that. With `failure`, its supervision has ended it, and it starts afresh.
  */
 export const mayEnd: unique symbol = Symbol('mayEnd')
-export type MayEnd = (cell: unknown, cause: 'fault' | 'stop') => void
+export type MayEnd = (cell: unknown, cause: 'fault' | 'stop' | 'failure', error?: string) => void

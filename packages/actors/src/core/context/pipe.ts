@@ -33,7 +33,8 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
 
   const deliver = (value: unknown): void => {
     const results = [...args, value]
-    if (isAway()) core.calls.piped(address, incarnation, number, results)
+    if (record.goesToKey === true) cell.extra!.as!.bound(undefined).tellUnknown(then, results)
+    else if (isAway()) core.calls.piped(address, incarnation, number, results)
     else {
       const copies = results.map(arg => core.copyFor(arg, cell))
       if (pipes.end(cell, number) !== undefined) queuePipedResult(cell, method, copies)
@@ -52,6 +53,7 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
   }
   const ended = promise.then(deliver).catch(fail)
   const number = pipes.begin(cell, then)
+  const record = cell.extra!.pipes!.get(number)!
   const work = beginWork(core, cell, 'piped promise', fail)
   work.ended = ended
 }

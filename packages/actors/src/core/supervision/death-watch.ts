@@ -13,7 +13,8 @@ import { type Ended, Watch } from '../turns/self-calls.ts'
 import { withWatcher } from '../turns/watchers.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 
-export function watch(cell: Cell, address: Address, method: number, args: readonly unknown[]): void {
+/** `how` is given if the end is known already. */
+export function watch(cell: Cell, address: Address, method: number, args: readonly unknown[], how?: Ended): void {
   const more = cell.ensureExtra()
   const { id } = address
   const known = (more.watching ??= new Map()).get(id)
@@ -22,6 +23,7 @@ export function watch(cell: Cell, address: Address, method: number, args: readon
   more.transactions?.ownTurn()?.onRollback(() => takeBack(added, known))
   more.touch()
   if (known !== undefined) known.cancelled = true
+  if (how !== undefined) return ended(cell, how)
   // If the actor has already ended, watching it again produces a new notice.
   if (known === undefined || known.how !== undefined) threadOf(cell).calls.watch(address, cell.address)
 }

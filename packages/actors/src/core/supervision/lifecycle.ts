@@ -19,6 +19,7 @@ import { ActorStopped, InvalidCall, NameTaken, SpawnFailed, SystemClosed, type T
 import { decideIdleStop } from './idle.ts'
 import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
+import { replaceEarlierTimers } from './renewed-work.ts'
 import { noteState } from './state-at-risk.ts'
 import { watchForDoubledGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/work/pipes.ts'
@@ -116,6 +117,7 @@ function needsCopy(init: unknown, cell: Cell): boolean {
 /** Takes the first checkpoint after the `started` hook, and then lets the actor run. */
 function hasStarted(cell: Cell, why: Started): void {
   if (cell.status !== 'starting') return
+  if (cell.loaded!.behavior.started !== undefined) replaceEarlierTimers(cell)
   noteState(cell)
   const error = threadOf(cell).checkpoints.started(cell)
   if (error === undefined) running(cell)
@@ -134,6 +136,7 @@ export function arrive(cell: Cell, runsHook: boolean): void {
   setStatus(cell, 'starting')
   threadOf(cell).closeStages.track(cell)
   cell.extra?.endNotices?.moveBehindMessages()
+  if (cell.extra?.as !== undefined) cell.extra.hasTakenMessage = true // a snapshot does not say
   for (const wake of takeDormant(cell)) wake()
   if (runsHook) runStartedHook(cell, 'moved')
   else hasStarted(cell, 'moved')
@@ -241,13 +244,16 @@ function act(cell: Cell, decision: SupervisionDecision, error: unknown, method: 
     case 'restart':
       return restart(cell, error, decision.delay, decision.times)
     case 'stop':
-      return beginStopping(cell, 'faulted', core.failures.fault(error, address, method))
     case 'escalate': {
       const failure = core.failures.fault(error, address, method)
-      // sends the actor's held-back messages, so that the fault report to its parent cannot overtake them
-      core.checkpoints.gone(cell)
-      if (cell.parent !== undefined) core.calls.childFault(cell.parent, failure, cell)
-      return beginStopping(cell, 'faulted', failure)
+      if (decision.kind === 'escalate') {
+        // sends the actor's held-back messages, so that the fault report to its parent cannot overtake them
+        core.checkpoints.gone(cell)
+        if (cell.parent !== undefined) core.calls.childFault(cell.parent, failure, cell)
+      }
+      if (!isRenewable(cell)) return beginStopping(cell, 'faulted', failure)
+      cell.loaded!.mayEnd!(cell, 'failure', failure.message)
+      return renew(cell, failure)
     }
     default:
       return assertNever(decision)
@@ -283,13 +289,19 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
   })
 }
 
+/** True for a running member of a pool. One that fails to start ends, as it could otherwise repeat that for ever. */
+function isRenewable({ status, loaded, core }: Cell): boolean {
+  return status === 'running' && loaded!.mayEnd !== undefined && !core.phase.isStopping
+}
 /** Starts a pool's member afresh in place, so that the messages in and on the way to its mailbox keep their order. */
-function renew(cell: Cell): void {
+function renew(cell: Cell, failure?: TroupeError): void {
   const extra = cell.extra!
   setStatus(cell, 'waiting')
   extra.endedIncarnations++
-  extra.stop = extra.pipes = extra.owedReplies = undefined
-  endLife(cell, 'stopped', undefined, () => {
+  extra.restarts = []
+  extra.pipes = extra.owedReplies = undefined
+  if (extra.stop?.isOwn === true) extra.stop = undefined
+  endLife(cell, failure === undefined ? 'stopped' : 'faulted', failure, () => {
     if (cell.status !== 'waiting') return
     runReleases(cell)
     failDroppedSenders(cell, cell.state)
@@ -327,7 +339,7 @@ function attend(cell: Cell): boolean {
     return extra.leased && !threadOf(cell).leaseGate.allows(cell)
   }
   if (inTurn) return true
-  if (stop.isOwn && cell.loaded!.mayEnd !== undefined && !cell.core.phase.isStopping) renew(cell)
+  if (stop.isOwn && isRenewable(cell)) renew(cell)
   else beginStopping(cell, 'stopped', undefined)
   return true
 }

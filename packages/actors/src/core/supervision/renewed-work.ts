@@ -4,10 +4,12 @@
 // - Timers are equal in handler, arguments and ms. Subscriptions are equal in publisher, event, handler and arguments.
 // - What the actor has brought stays as it is: a timer keeps its due time and number, a subscription its position.
 // - Each of those stands for one call in a run of the hook, so two equal calls make two timers.
+// - A new timer of the hook replaces one that differs only in its ms, unless a message has set that. So a chain of timers
+//   that the hook begins stays single.
 import type { Chan } from '../channels/channel.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
-import type { UserTimer } from '../turns/self-calls.ts'
+import { UserTimer } from '../turns/self-calls.ts'
 import { isInStartedHook, type Turn } from '../turns/turn.ts'
 import { managesOwnWork } from '../turns/work/under-way.ts'
 import { describeArguments } from './argument-text.ts'
@@ -51,6 +53,9 @@ class CallIndex<Work> {
 
 /** One run of `started`: what the actor had before it, and what the hook has done with that. */
 interface HookRun {
+  readonly turn: Turn
+  /** The timers that the hook has set, and that stand for no earlier one. */
+  readonly added: Set<UserTimer>
   readonly timers: CallIndex<UserTimer>
   readonly subscriptions: CallIndex<SubscriptionWire>
   /** A persistent actor still lists these, until the hook commits. */
@@ -58,19 +63,22 @@ interface HookRun {
   /** By a renewed timer's number: the handle that the hook has got for it, and whether it has cancelled the earlier one. */
   readonly renewed: Map<number, { readonly handle: TimerHandle; isRestarted: boolean }>
 }
-const runs = new WeakMap<Turn, HookRun>()
+const runs = new WeakMap<Cell, HookRun>()
 
 /** The record is made at the hook's first use of a timer or a subscription, when all of them are from before. */
 function hookRunOf(cell: Cell): HookRun | undefined {
   if (!isInStartedHook(cell) || managesOwnWork(cell)) return undefined
   const { core, extra, turn } = cell
-  const run = runs.get(turn!) ?? {
+  if (runs.get(cell)?.turn === turn) return runs.get(cell)
+  const run: HookRun = {
+    turn: turn!,
+    added: new Set(),
     timers: new CallIndex<UserTimer>(core, extra!.timers?.values() ?? [], timer => timer.call),
     subscriptions: new CallIndex(core, extra!.subscriptions?.values() ?? [], callOfSubscription),
     cancelled: new Set(),
     renewed: new Map(),
   }
-  runs.set(turn!, run)
+  runs.set(cell, run)
   return run
 }
 const callOfSubscription = ({ method, to, name, args }: SubscriptionWire): Call => [method, to.id, name, args]
@@ -79,6 +87,7 @@ const callOfSubscription = ({ method, to, name, args }: SubscriptionWire): Call 
 export function renewTimer(cell: Cell, wanted: UserTimer): TimerHandle | undefined {
   const run = hookRunOf(cell)
   const equal = run?.timers.equalTo(wanted)
+  run?.added.add(wanted)
   if (run === undefined || equal === undefined) return undefined
   // A node of 0.8.0 does not pass on the ms of `ctx.after`. They were at least the time that is left.
   const latest = cell.core.platform.now() + wanted.ms!
@@ -88,6 +97,7 @@ export function renewTimer(cell: Cell, wanted: UserTimer): TimerHandle | undefin
   const found = cancelled ?? equal.values().find(isEqual)
   if (found === undefined) return undefined
   equal.delete(found)
+  run.added.delete(wanted)
   if (run.cancelled.delete(found)) return undefined
   found.ms = wanted.ms
   const handle = { timer: found.number }
@@ -96,19 +106,49 @@ export function renewTimer(cell: Cell, wanted: UserTimer): TimerHandle | undefin
 }
 
 /**
- * Called for `ctx.cancel`. Returns true if the timer must stay, as `started` has renewed it and now cancels only the
- * earlier one. Its time then counts from now.
+ * Called for `ctx.cancel`. Returns true if the timer must stay, as it stands for two and `started` cancels only one of
+ * them. If that is the earlier one, the time counts from now.
  */
 export function survivesCancel(cell: Cell, timer: UserTimer, handle: TimerHandle): boolean {
   const run = hookRunOf(cell)
   const renewal = run?.renewed.get(timer.number)
   if (renewal === undefined || renewal.handle === handle) {
-    run?.cancelled.add(timer)
     run?.renewed.delete(timer.number) // or a cancel through the earlier handle would restart it
+    run?.added.delete(timer)
+    if (renewal?.isRestarted === false) return Boolean(run!.timers.equalTo(timer)!.add(timer))
+    run?.cancelled.add(timer)
     return false
   }
   if (!renewal.isRestarted) timer.restart()
   return (renewal.isRestarted = true)
+}
+
+/** Called when `started` has ended. With `ofMessagesToo`, its timers also replace those that messages have set. */
+export function replaceEarlierTimers(cell: Cell, ofMessagesToo = false): void {
+  const run = runs.get(cell)
+  if (run === undefined) return
+  // A node of 0.8.0 passes on neither the ms nor the origin of a one-shot timer.
+  const isReplaced = (timer: UserTimer): boolean =>
+    !timer.cancelled && timer.ms !== undefined && (ofMessagesToo || !timer.isAwaited)
+  for (const timer of run.added) {
+    const earlier = timer.cancelled ? undefined : run.timers.equalTo(timer)?.values().find(isReplaced)
+    earlier?.cancel()
+    if (earlier !== undefined) run.added.delete(timer)
+  }
+  runs.delete(cell)
+  // A chain has no timer while its piped result waits, whose handler will set the next one.
+  if (cell.extra!.systemQueue?.some(call => !(call instanceof UserTimer)) === true)
+    provisional.set(cell, new CallIndex<UserTimer>(cell.core, run.added, timer => timer.call))
+}
+/** By actor: the new timers of `started`, until it sets a timer with nothing left in its system queue. */
+const provisional = new WeakMap<Cell, CallIndex<UserTimer>>()
+
+/** Returns the timer of `started` that `next` replaces, as a result from before that hook goes on with the same chain. */
+export function takeProvisionalTimer(cell: Cell, next: UserTimer): TimerHandle | undefined {
+  const equal = provisional.get(cell)?.equalTo(next)
+  if (!cell.extra!.systemQueue?.count) provisional.delete(cell)
+  const [timer] = equal ?? []
+  return timer !== undefined && equal!.delete(timer) ? { timer: timer.number } : undefined
 }
 
 /** True if `started` is running, and the actor has brought a subscription that stands for `wanted`. */

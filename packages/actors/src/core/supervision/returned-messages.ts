@@ -2,20 +2,23 @@
 // actors, so the messages go to the next one. A `stop()` that is under way goes on with that one.
 //
 // Invariants:
-// - The router holds the key's later messages from the same step on, so the key's messages keep their order.
+// - The router holds the key's later messages before any return, so the key's messages keep their order. A router that is
+//   moving or elsewhere is asked for that. It confirms with a `stop()`, which arrives behind all that it has forwarded.
 // - An actor that has taken no message gives none back, nor does one that a fault ends. Either could repeat for ever.
 // - What the actor has sent to itself ends with it.
 import { Address } from '../actors/address.ts'
 import { argumentList } from '../actors/caller.ts'
+import { fenceTo } from '../actors/gate.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
-import type { ActorRef } from '../actors/ref.ts'
-import { hasCaller, HEARD, ONCE, WAKE } from '../behaviors/built-in.ts'
+import { ActorRef } from '../actors/ref.ts'
+import { ACTOR_ENDS, FLUSH, hasCaller, HEARD, ONCE, RETURNED, WAKE } from '../behaviors/built-in.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Parcel } from '../frames/frame.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Extra } from '../turns/extra.ts'
 import type { Mailbox, TakenMessage } from '../turns/queues/mailbox.ts'
+import { DEFAULT_WORK_LIMIT_MS } from './settling.ts'
 import { threadOf } from './thread.ts'
 
 function localRouterOf(cell: Cell): Cell | undefined {
@@ -38,24 +41,55 @@ export function markOwnEnd(cell: Cell): NonNullable<Extra['stop']> {
   return stop
 }
 
+const endsByItself = ({ stop, stopsItself }: Extra): boolean => stop?.isEarly === true || stopsItself
+
+/** True if a key's actor must not stop yet, as its router may still send it messages. `stop` is then called later. */
+export function awaitsRouter(cell: Cell, stop: () => void): boolean {
+  const { core, address, parent } = cell
+  const extra = cell.extra!
+  if (extra.stop === undefined || parent === undefined || core.phase.isStopping || core.phase.isRetired) return false
+  if (extra.stop.routerHold !== undefined) return extra.stop.routerHold.status === 'asked'
+  if (!endsByItself(extra) || traitsOf(parent.protocol)?.holdKey === undefined) return false
+  // Just after a move of either actor, messages are still on their way through its old thread.
+  const router = localRouterOf(cell)
+  if (router !== undefined && address.cell !== undefined && fenceTo(router, address) === undefined) return false
+  const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>()
+  extra.stop.routerHold = { status: 'asked', confirm }
+  const request = [extra.as!.key, FLUSH, ACTOR_ENDS, address.id]
+  // A shard of 0.8.0 replies with undefined.
+  new ActorRef(parent, undefined, { deadline: DEFAULT_WORK_LIMIT_MS }).askUnknown(ROUTE, request).then(
+    isHeld => isHeld === true || confirm(false),
+    () => confirm(false),
+  )
+  void confirmed.then(isHeld => {
+    extra.stop!.routerHold!.status = isHeld ? 'held' : 'failed'
+    stop()
+  })
+  return true
+}
+
 /** Called as a key's actor begins to stop. What stays in its queues becomes dead letters. */
 export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
+  const extra = cell.extra!
+  const { as, stop, transactions, hasTakenMessage, interleavedQueue } = extra
   const router = localRouterOf(cell)
-  if (router === undefined) return
-  const { as, stop, transactions, hasTakenMessage, interleavedQueue } = cell.extra!
+  const { holdKey, takeBackMail } = (cell.parent && traitsOf(cell.parent.protocol)) ?? {}
+  const isReached = router !== undefined || stop?.routerHold?.status === 'held'
   const isUnasked = holdAtRouter(cell, router)
-  const { holdKey, takeBackMail } = traitsOf(router.address.protocol) ?? {}
-  const keepsMail = isUnasked || (stop?.isEarly === true && (holdKey ?? takeBackMail) !== undefined)
-  if (why === 'faulted' || !keepsMail) return
-  const hasLeftWork = transactions?.passWorkOn(router) === true
-  if (!hasTakenMessage && !hasLeftWork) return
+  const keepsMail = why !== 'faulted' && (isUnasked || (isReached && endsByItself(extra) && !!(holdKey ?? takeBackMail)))
+  const work = transactions?.takeLeftWork(keepsMail)
+  if (!keepsMail || (!hasTakenMessage && work === undefined)) return
   // `route` takes no other built-in calls. Events go on only if their subscriptions do.
   const isKept = (method: string): boolean =>
-    method === HEARD ? hasLeftWork : takeBackMail !== undefined || isCall(method)
+    method === HEARD ? work !== undefined : takeBackMail !== undefined || isCall(method)
   const routed = [interleavedQueue, cell.mailbox].flatMap(queue => (queue ? takeRouted(cell, queue, isKept) : []))
-  if (hasLeftWork) routed.unshift([{ head: routeHead(cell), from: undefined, argument: [as!.key, WAKE] }, 0, undefined])
+  if (work !== undefined) {
+    const argument = [as!.key, WAKE, cell.core.copyFor(work, cell.core)]
+    routed.unshift([{ head: routeHead(cell), from: undefined, argument }, 0, undefined])
+  }
   if (routed.length === 0) return
   threadOf(cell).closeStages.accepted.hasReturned = true
+  if (router === undefined) return sendToRouter(cell, routed)
   if (takeBackMail === undefined) return queueAtRouter(router, as!.key, routed)
   const mail = routed.map(([message]) => deliveryOf(router, message))
   takeBackMail(router.state as never, as!.key, cell.address.id, mail)
@@ -69,6 +103,18 @@ function queueAtRouter(router: Cell, key: string, routed: readonly Routed[]): vo
   const queue = (extra!.interleavedQueue ??= core.newMailbox())
   for (const [message, bytes, trace] of routed.toReversed()) queue.unshift(message, bytes, trace)
   core.scheduler.enqueue(router)
+}
+/** The notice of the actor's end follows these messages, so the router has all of them before it starts the next actor. */
+function sendToRouter(cell: Cell, routed: readonly Routed[]): void {
+  const { core, address, parent, extra } = cell
+  const send = (): void => {
+    for (const [{ head, from, argument }] of routed) {
+      const [key, ...call] = argument as unknown[]
+      core.forward(parent!, cell, head, from, [key, RETURNED, address.id, ...call])
+    }
+  }
+  if (extra!.transactions === undefined) send()
+  else extra!.transactions.bypass(send)
 }
 function deliveryOf(router: Cell, { head, from, argument }: TakenMessage): (to: unknown) => void {
   const [, method, ...args] = argument as [key: string, method: string, ...args: unknown[]]

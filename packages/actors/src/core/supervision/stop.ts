@@ -14,7 +14,7 @@ import type { Asker } from '../actors/ask.ts'
 import type { Stopping } from '../behaviors/definition.ts'
 import { ActorStopped, type Ran, type TroupeError } from '../errors.ts'
 import { drainTree, needsDrain } from './orderly-stop.ts'
-import { holdAtRouter, markOwnEnd, returnToRouter } from './returned-messages.ts'
+import { awaitsRouter, holdAtRouter, markOwnEnd, returnToRouter } from './returned-messages.ts'
 import { runReleases } from './life-end.ts'
 import { threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
@@ -41,6 +41,7 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   const stop = extra.ensureStop()
   if (done !== undefined) (stop.onStopped ??= []).push(done)
   if (isStopping) return
+  if (stop.routerHold?.status === 'asked') return stop.routerHold.confirm(drain)
   stop.isOwn = false
   if (drains) {
     if (stop.drains || stop.isImmediate) return
@@ -90,7 +91,10 @@ export function isAlive(cell: Cell | undefined): cell is Cell {
 export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   if (cell.status === 'stopping' || cell.status === 'stopped') return
   const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
-  if (cell.extra?.as !== undefined) returnToRouter(cell, why)
+  if (cell.extra?.as !== undefined) {
+    if (why === 'stopped' && awaitsRouter(cell, beginStopping.bind(undefined, cell, why, error))) return
+    returnToRouter(cell, why)
+  }
   if (!phase.isStaying || cell.extra?.owed !== undefined) closeStages.dropped.onStopping(cell)
   if (!phase.isStaying) noteCutHolder(cell, why)
   handoffs.departures.ended(cell)
@@ -211,7 +215,7 @@ function stopChildren(cell: Cell, then: () => void): void {
     }
   } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
   // An actor that stops itself drops only its own mail. The drain of a tree has covered all but nodes of 0.8.0.
-  const isOwn = extra.stop?.isOwn === true && !managesOwnWork(cell)
+  const isOwn = (extra.stop?.isOwn === true && !managesOwnWork(cell)) || extra.transactions?.hasLeftWork === true
   const drains = (child: Address): boolean =>
     isOwn || (extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child))
   for (const child of children) requestStop(child, isOwn, childStopped)

@@ -131,7 +131,8 @@ export class Cell implements LiveActor {
   /** Queues a user message, subject to the mailbox's limits. The argument must already be this actor's copy. */
   accept(head: number, from: From, argument: unknown, bytes: number): void {
     const { extra, loaded } = this
-    if (this.status === 'stopped' || this.status === 'stopping' || (extra?.stop?.drains === true && !isActor(from))) {
+    const isRefused = extra?.stop?.drains === true && !isActor(from) && !extra.stopsItself
+    if (this.status === 'stopped' || this.status === 'stopping' || isRefused) {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
     if (loaded !== undefined && (head & ASKED) !== 0) {

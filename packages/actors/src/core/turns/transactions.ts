@@ -3,7 +3,6 @@
 //
 // Invariant: `extra.transactions` is set from the actor's `started` hook on, and each incarnation replaces it.
 import type { TransactionGate } from '../actors/live-actor.ts'
-import type { Cell } from './cell.ts'
 import type { Mailbox } from './queues/mailbox.ts'
 
 /** The steps of a workflow's run. They outlive turns, and cannot move with their actor. */
@@ -29,10 +28,11 @@ export interface ActorTransactions extends TransactionGate {
   admits(queue: Mailbox): boolean
   /** Takes back a turn that the core has ended while its handler awaits. The actor starts no other on this thread. */
   takeBackEndedTurn(): void
-  /** After a timeout: sets aside the timers and subscriptions of earlier calls, for the next incarnation. */
+  /** After a timeout: sets aside what earlier calls have set up, for the next incarnation. */
   keepWork(): void
-  /** Leaves what `keepWork` has set aside to the next actor that `router` spawns for the key. False if there is nothing. */
-  passWorkOn(router: Cell): boolean
+  readonly hasLeftWork: boolean
+  /** Returns what `keepWork` has set aside, as the argument of a `WAKE` for the next actor, or lets it end with this one. */
+  takeLeftWork(isPassedOn: boolean): object | undefined
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */
   savepoint(): () => void
   /** Returns or throws as `run` does, once an asynchronous schema has judged the state for the next commit. */

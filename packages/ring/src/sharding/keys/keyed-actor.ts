@@ -12,9 +12,10 @@ export interface KeyedActor {
   child: UntypedRef
   isHosted: boolean
   /**
-   * Set during passivation: 'asked' once the state is requested, 'ended' if the actor stopped before the state arrived.
+   * Set during passivation: 'asked' once the state is requested, 'ending' or 'ended' if the actor stops before the
+   * state arrives.
    */
-  resting?: 'asked' | 'ended' | undefined
+  resting?: 'asked' | 'ending' | 'ended' | undefined
   /** When the actor was last used, in ms since 1970. The shard passivates actors that have been idle for too long. */
   used: number
   /** True while the actor takes no messages: it is stopping, or it is a replicated actor that is still starting. */

@@ -45,9 +45,14 @@ export const supervisionCalls = {
     if (isAlive(cell)) (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
   }),
-  /** Sent for a parent to its child's thread: if the child no longer runs, the parent is notified and removes it. */
+  /**
+   * Sent for a parent to its child's thread: if the child no longer runs, the parent is notified and removes it. The parent
+   * may be a key's next actor, which has inherited the child.
+   */
   parented: byAll(['ref', 'ref'], (core, [child, parent]: [ActorRef, ActorRef]) => {
-    if (!isAlive(cellOf(core, child))) core.calls.childLost(parent.address, child.address)
+    const cell = cellOf(core, child)
+    if (!isAlive(cell)) core.calls.childLost(parent.address, child.address)
+    else if (cell.extra?.run === undefined) cell.parent = parent.address
   }),
   /**
    * Reattaches a child to its parent, whose thread was lost. The child stops unless the parent was revived with its
