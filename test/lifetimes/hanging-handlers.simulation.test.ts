@@ -39,7 +39,8 @@ describe.each(Object.keys(HANGS))('with %s that hangs', how => {
     await terminate(sim, await sim.spawn(clerk))
     return saved
   }
-  test('a process runs all stopping hooks, and exits within 9 s of SIGTERM', () => simulate(1, async sim => expect(await savedBy(sim)).toBe(2)))
+  test('a process runs all stopping hooks, and exits within 9 s of SIGTERM', () =>
+    simulate(1, async sim => expect(await savedBy(sim)).toBe(2)))
   test('the last node runs all stopping hooks, and exits within 9 s of SIGTERM', () =>
     simulateNodes(1, async cluster => expect(await savedBy(cluster.system('a'))).toBe(2), { nodes: 1, threads: 1 }))
   test('a node moves the actor with its state, and exits within 9 s of SIGTERM', () =>

@@ -84,15 +84,18 @@ describe.each(STRATEGIES)('%s', strategy => {
     }),
   )
 
-  test.each(['stop', 'escalate', 'overrun'])('the waiting messages of a member survive a fault that ends it: %s', LIMITS, how =>
-    search(async sim => {
-      const ref = await open(sim, { strategy })
-      ref.tell.note('key', -1)
-      if (how === 'overrun') ref.tell.overrun('key')
-      else ref.tell.fail(how)
-      for (const number of range(10)) ref.tell.note('key', number)
-      expect(await ref.ask.numbers('key')).toEqual(range(10))
-    }),
+  test.each(['stop', 'escalate', 'overrun'])(
+    'the waiting messages of a member survive a fault that ends it: %s',
+    LIMITS,
+    how =>
+      search(async sim => {
+        const ref = await open(sim, { strategy })
+        ref.tell.note('key', -1)
+        if (how === 'overrun') ref.tell.overrun('key')
+        else ref.tell.fail(how)
+        for (const number of range(10)) ref.tell.note('key', number)
+        expect(await ref.ask.numbers('key')).toEqual(range(10))
+      }),
   )
 
   test('a member with a checkpoint keeps its state, and the one after its quarantine gets the next call', LIMITS, () =>

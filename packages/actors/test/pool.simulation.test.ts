@@ -116,17 +116,20 @@ test('byKey refuses a message without a key, and goes on', LIMITS, () =>
   }),
 )
 
-test('a member restarts by its own rules, and one that ends is replaced while the others go on', LIMITS, () =>
-  search(async sim => {
-    record(sim, 'fault')
-    const office = await open(sim, { size: 3, strategy: 'roundRobin' })
-    const before = await askWho(office, 3)
-    await Promise.allSettled([office.ask.fail('for now'), office.ask.fail('for good'), office.ask.quit()])
-    await sim.sleep(500)
-    const after = await askWho(office, 3)
-    expect(after.map((id, slot) => id === before[slot])).toEqual([true, false, false])
-    expect(after.map(homeOf)).toEqual(before.map(homeOf))
-  }),
+test(
+  'a member that faults starts again in place, and one that its ref stops is replaced while the others go on',
+  LIMITS,
+  () =>
+    search(async sim => {
+      record(sim, 'fault')
+      const office = await open(sim, { size: 3, strategy: 'roundRobin' })
+      const before = await askWho(office, 3)
+      await Promise.allSettled([office.ask.fail('for now'), office.ask.fail('for good'), office.ask.quit()])
+      await sim.sleep(500)
+      const after = await askWho(office, 3)
+      expect(after.map((id, slot) => id === before[slot])).toEqual([true, true, false])
+      expect(after.map(homeOf)).toEqual(before.map(homeOf))
+    }),
 )
 
 test('a pool stops whose members keep failing', LIMITS, () =>

@@ -254,7 +254,9 @@ function countFailure(ctx: RouterContext, error: string | undefined): void {
   const [{ state }, now] = [ctx, ctx.elapsed()]
   state.failures = [...state.failures.filter(at => now - at < FAILURE_WINDOW_MS), now]
   if (state.failures.length <= Math.max(MIN_FAILURES_TO_STOP, state.members.length)) return
-  throw new PoolFailed(`${state.failures.length} members have failed within ${FAILURE_WINDOW_MS} ms; the last: ${error}`)
+  throw new PoolFailed(
+    `${state.failures.length} members have failed within ${FAILURE_WINDOW_MS} ms; the last: ${error}`,
+  )
 }
 
 // ── checks ───────────────────────────────────────────────────────────────────────────────────────────────────

@@ -42,9 +42,10 @@ export function setWorkAside(activation: Activation): LeftWork {
   for (const [token] of subscriptions) extra.subscriptions!.delete(token)
   activation.bypass(() => unsubscribeAll(cell))
   for (const pipe of extra.pipes?.values() ?? []) pipe.goesToKey = isOfCall(pipe.method)
-  const children = [...extra.children().map(({ address }) => address), ...(extra.remoteChildren?.values() ?? [])].filter(
-    child => isOfCall(childLabel(child)),
-  )
+  const children = [
+    ...extra.children().map(({ address }) => address),
+    ...(extra.remoteChildren?.values() ?? []),
+  ].filter(child => isOfCall(childLabel(child)))
   for (const { id, present } of children) {
     extra.remoteChildren?.delete(id)
     if (present === undefined) continue
@@ -66,11 +67,12 @@ export function setWorkAside(activation: Activation): LeftWork {
 function takeCalls({ core, extra }: Cell): LeftWork['calls'] {
   const calls: LeftWork['calls'] = []
   const { methods } = core.platform
-  for (const call = {} as TakenMessage; extra!.systemQueue?.count; ) {
+  for (const call = {} as TakenMessage; extra!.systemQueue?.count;) {
     extra!.systemQueue.take(call)
     if ((call.head & TIMED) === 0) calls.push([methods.text(call.head >> METHOD_SHIFT), call.argument as unknown[]])
   }
-  for (const call of extra!.endNotices?.calls ?? []) if ('args' in call) calls.push([methods.text(call.method), call.args])
+  for (const call of extra!.endNotices?.calls ?? [])
+    if ('args' in call) calls.push([methods.text(call.method), call.args])
   return calls
 }
 

@@ -238,7 +238,9 @@ function nextOwner(ctx: Ctx, { shards }: GroupSettings): string | undefined {
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
   return (ctx, key, method, ...args) => {
     if (method === FLUSH)
-      return args[0] === ACTOR_ENDS ? confirmEnd(ctx, key, args[1] as string) : flushed(ctx, inner, settings, key, args[0])
+      return args[0] === ACTOR_ENDS
+        ? confirmEnd(ctx, key, args[1] as string)
+        : flushed(ctx, inner, settings, key, args[0])
     if (method === RETURNED) {
       if (ctx.state.live.get(key)?.child.id === args[0]) return keyGate(ctx, settings.group).hold(ctx, returnedOf(key))
       ;[, method, ...args] = args as [string, string, ...unknown[]]

@@ -76,7 +76,8 @@ export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   const { holdKey, takeBackMail } = (cell.parent && traitsOf(cell.parent.protocol)) ?? {}
   const isReached = router !== undefined || stop?.routerHold?.status === 'held'
   const isUnasked = holdAtRouter(cell, router)
-  const keepsMail = why !== 'faulted' && (isUnasked || (isReached && endsByItself(extra) && !!(holdKey ?? takeBackMail)))
+  const keepsMail =
+    why !== 'faulted' && (isUnasked || (isReached && endsByItself(extra) && !!(holdKey ?? takeBackMail)))
   const work = transactions?.takeLeftWork(keepsMail)
   if (!keepsMail || (!hasTakenMessage && work === undefined)) return
   // `route` takes no other built-in calls. Events go on only if their subscriptions do.
