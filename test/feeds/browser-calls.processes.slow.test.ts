@@ -86,7 +86,7 @@ test("calls: 'websocket' keeps tells in order through a reconnect, and follows a
   await expect.poll(() => page.evaluate('heard.length')).toBe(7)
   await page.context().clearCookies()
   expect(await who()).toBe('bob')
-  api.dismiss(user, ({ name }) => name === 'bob')
+  void api.dismiss(user, ({ name }) => name === 'bob')
   await expect.poll(who).toBeUndefined()
   expect([await say(), await page.evaluate('problems')]).toEqual([401, []])
 })

@@ -177,7 +177,7 @@ class Run {
     if (!isRevoked) return
     this.#revoked.add(page.name)
     this.#facts.revokedAt.set(page.name, this.#web.now)
-    for (const { api } of this.#nodes.values()) api.dismiss(user, who => who === page.name)
+    for (const { api } of this.#nodes.values()) void api.dismiss(user, who => who === page.name)
   }
 
   // ── what goes wrong ───────────────────────────────────────────────────────────────────────────────────────────

@@ -83,7 +83,7 @@ async function open(login: Login, transport: (typeof TRANSPORTS)[number], host =
   }
   const revoke = (session: string): void => {
     revoked.add(session)
-    api.dismiss(user, name => name === 'ann')
+    void api.dismiss(user, name => name === 'ann')
   }
   const block = (): (() => void) => {
     const release = system.channel<never>()
@@ -212,7 +212,7 @@ test.each([
   )
   await expect.poll(() => ref.ask.begun(), { interval: 5 }).toBe(1)
   revoked = 'phone'
-  api.dismiss(user, () => true)
+  void api.dismiss(user, () => true)
   expect(await reply.catch((error: { code: string }) => error.code)).toBe(outcome)
 })
 
@@ -243,7 +243,7 @@ test('a paused stream sends nothing until its own caller resumes it', async () =
   }
   const reader = (await send('ann', 'resumable', { method: 'POST', body: '[1000]' })).body!.getReader()
   const read = async (): Promise<string> => Buffer.from((await reader.read()).value as Uint8Array).toString()
-  api.dismiss(user, () => true)
+  void api.dismiss(user, () => true)
   let [text, count] = ['', -1]
   for (; !text.includes('pause'); count++) text = await read()
   const ticket = /"(.+)"/.exec(text)![1]
@@ -283,7 +283,7 @@ test.each(['plain', 'sharded'])("a revoked session's tell does not run at a %s a
         expect((await api.fetch(new Request('http://localhost/vault/note?tell', init))).status).toBe(202)
       }
       revoked = 'phone'
-      api.dismiss(user, () => true)
+      void api.dismiss(user, () => true)
       release.close()
       expect(await ref.ask.ran()).toEqual(['laptop'])
     }

@@ -153,7 +153,7 @@ test.each(['plain', 'sharded', 'persistent'])(
     }
     const statuses = Promise.all([write('ann'), write('bob')])
     await expect.poll(() => Reflect.get(api, 'waiting')).toBe(2)
-    api.dismiss(user, name => name === 'ann')
+    void api.dismiss(user, name => name === 'ann')
     release.close()
     expect([await statuses, await ref.ask.ran()]).toEqual([[401, 200], ['bob']])
   },
@@ -177,7 +177,7 @@ test.each([
   })
   const added = remote.desk.ask.add(new Blob(['file']), 'a')
   await expect.poll(() => Reflect.get(api, 'waiting')).toBe(1)
-  api.dismiss(user, () => true)
+  void api.dismiss(user, () => true)
   expect(
     await added.then(
       () => 'whole',
@@ -190,7 +190,7 @@ test.each([
 test('api.dismiss during identify ends the feed of its user, and of no other', async () => {
   const system = await openSystem()
   const identify = ({ headers }: Request) => {
-    api.dismiss(user, name => name === 'ann')
+    void api.dismiss(user, name => name === 'ann')
     return user(headers.get('authorization')!)
   }
   const api: {

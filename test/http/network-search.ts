@@ -192,7 +192,7 @@ async function events(run: Run): Promise<void> {
   await run.until('the feeds', () => readers.every(reader => reader.isOpen))
   for (let line = 0; line < LINES; line++, await sleep(50)) {
     run.lobby.tell.say(line, run.movesPerLine)
-    if (run.random() < 0.03) run.api.dismiss(user, name => name === 'ann') // her session stays valid
+    if (run.random() < 0.03) void run.api.dismiss(user, name => name === 'ann') // her session stays valid
   }
   run.stopCutting()
   await run.until('the last line', () => readers.every(({ lines, missed }) => lines.at(-1) === LINES - 1 || missed > 0))
@@ -297,7 +297,7 @@ async function dismissals(run: Run): Promise<void> {
   await run.until('six calls', () => new Set(run.identified.filter(call => /^(fay|gus)/.test(call))).size === 6)
   await sleep(run.random() * 100)
   run.revoked.add('fay')
-  run.api.dismiss(user, name => name === 'fay')
+  void run.api.dismiss(user, name => name === 'fay')
   release.close()
   for (const { name, error } of await Promise.all(dismissed!))
     if (error === undefined) run.fail(`${name} has answered a dismissed user`)
@@ -323,7 +323,7 @@ async function sessions(run: Run): Promise<void> {
     await outcomeOf(diary.with({ deadline: 1 }).ask.note('unsent')) // waits for the tell, and then expires unsent
   }
   run.revoked.add('hal/phone')
-  run.api.dismiss(user, name => name === 'hal')
+  void run.api.dismiss(user, name => name === 'hal')
   release.close()
   const notes = await run.diary.ask.ran()
   if (!isDeepStrictEqual(notes, ['laptop'])) run.fail(`the tells of ${notes.join(' and ') || 'nobody'} have run`)

@@ -11,9 +11,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
-import type { IdentityKind } from '../api/identity.ts'
+import type { Identity, IdentityKind } from '../api/identity.ts'
 import type { AnyDoor, Problem } from '../client/door-types.ts'
 import { escapeControls } from '../core/actors/keys.ts'
+import type { ClusterDismissals, DismissingGateway, ListedCaller } from '../core/cluster/dismissals.ts'
 import { ActorFault } from '../core/errors.ts'
 import { type FeedThread, threadOf } from '../core/feeds/thread.ts'
 import { receiver } from '../hosting/host.ts'
@@ -24,7 +25,7 @@ import { Admission } from './access/admission.ts'
 import { enter } from './access/enter.ts'
 import { watchServers } from './access/carriers.ts'
 import { Copies } from './access/copies.ts'
-import type { CallerTest } from './access/dismissals.ts'
+import { callerKeyOf, type CallerTest } from './access/dismissals.ts'
 import { answerFrom, discardBody, type HttpAnswer, responseOf, writeAnswer } from './answer.ts'
 import { Calls } from './calls/calls.ts'
 import { CLOSE_TIMEOUT_MS, OpenReplies, ticketOf } from './calls/open-replies.ts'
@@ -73,11 +74,12 @@ export interface Gateway<Doors> {
    */
   openapi(): object
   /**
-   * Makes these callers authenticate again at this gateway: `api.dismiss(user, u => u.id === id)`. A session that fails
-   * loses its feeds, streamed replies, and the calls and tells that wait in a mailbox. Call it after you have revoked
-   * a session.
+   * Makes these callers authenticate again at all gateways of the cluster: `await api.dismiss(user, u => u.id === id)`.
+   * A session that fails loses its feeds, streamed replies, and the calls and tells that wait in a mailbox. Call it
+   * after you have revoked a session. Resolves when all nodes have confirmed, or else after 5 s, with the names of the
+   * others in `unreached`. A node that is cut off still gets the dismissal when it is back. Never rejects.
    */
-  dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): void
+  dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): Promise<{ readonly unreached: readonly string[] }>
   /**
    * Takes no new calls, and tells clients with feeds to reconnect. Resolves when the running calls have ended, after
    * 10 s at the latest. For a gateway that is mounted in a framework: `serve` calls it by itself.
@@ -106,15 +108,18 @@ const CLIENT_PATH = 'client.js'
 const OPENAPI_PATH = 'openapi.json'
 /** The start of the paths `health.ready` and `health.alive`. */
 const HEALTH_PREFIX = 'health.'
-const CLOSE_POLL_MS = 10
+const POLL_MS = 10
+/** How long a dismissal from another node waits for `identify`, so that it spares the requests of other callers. */
+const IDENTIFY_WAIT_MS = 1_000
 
-export class OpenGateway implements ObservedGateway {
+export class OpenGateway implements ObservedGateway, DismissingGateway {
   readonly '~base': string
   /** The servers that `serve` has started for this gateway. */
   readonly servers = new Set<Server>()
   readonly [guests]: Guests
   readonly #observers: Gateways['listeners']
   readonly #core: FeedThread
+  readonly #cluster: ClusterDismissals
   readonly system: System
   readonly #doors: ReadonlyMap<string, OpenDoor>
   readonly #admission: Admission
@@ -127,8 +132,8 @@ export class OpenGateway implements ObservedGateway {
   readonly #copies: Copies
   readonly #middleware: MiddlewareChecks
   readonly #mounts = new MountedServers(() => this.#endStreams())
-  /** The number of requests that have no response yet. */
-  #running = 0
+  /** The requests that have no response yet, each with its caller, or null until `identify` has returned. */
+  readonly #running = new Map<Incoming, Identity | undefined | null>()
   #upgrades: SocketUpgrades | undefined
   #openapi = { text: '', hash: '' }
   #openapiAt = Number.NEGATIVE_INFINITY
@@ -188,6 +193,8 @@ export class OpenGateway implements ObservedGateway {
     this.#currentOpenapi()
     const { all, closers, endpoints, listeners } = gatewaysOf(system)
     all.add(this)
+    this.#cluster = receiver(system).core.nodes.dismissals
+    this.#cluster.gateways.add(this)
     closers.add(this.close)
     endpoints.add({ close: async () => this.#stopAdmitting() })
     this.#observers = listeners
@@ -276,7 +283,7 @@ export class OpenGateway implements ObservedGateway {
     const startedAt = this.#observers.size === 0 ? 0 : performance.now()
     let cors: Record<string, string> | undefined
     let answer: HttpAnswer
-    this.#running++
+    this.#running.set(incoming, null)
     try {
       const [path, query] = this.#admission.pathOf(incoming)
       const isRespelled = this.#middleware.isRespelled(incoming, path)
@@ -297,7 +304,7 @@ export class OpenGateway implements ObservedGateway {
         this.#observe(incoming, startedAt, answer.problem)
       }
     } finally {
-      this.#running--
+      this.#running.delete(incoming)
     }
     const { headers } = answer
     for (const name in cors) {
@@ -367,7 +374,9 @@ export class OpenGateway implements ObservedGateway {
     const redirect = isRespelled ? await this.#middleware.passRespelled(incoming, path, query) : undefined
     if (redirect !== undefined) return redirect
     if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
-    const request = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
+    const caller = await this.#admission.identify(incoming)
+    this.#running.set(incoming, caller.identity)
+    const request = await this.#admission.admit(incoming, caller)
     if (request.limitKey === undefined && incoming.isLocal !== true) this.#warnOfNoAddress()
     try {
       const answer = await this.#dispatch(incoming, request)
@@ -429,12 +438,26 @@ export class OpenGateway implements ObservedGateway {
     return each.reduce((sum, open) => sum + open, 0)
   }
 
-  dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): void {
+  dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): ReturnType<Gateway<unknown>['dismiss']> {
     const isNamed: CallerTest = caller => caller['~identity'] === kind['~kind'] && test(caller.who as Who)
+    return this.#cluster.dismiss(kind['~kind'], isNamed).then(unreached => ({ unreached }))
+  }
+  dismissHere(test: (who: Identity, key: () => string) => boolean): void {
+    const isNamed: CallerTest = who => test(who, () => callerKeyOf(who))
     this.#admission.dismissals.add(isNamed)
-    this.#feeds.dismiss(isNamed)
-    this.#replies.dismiss(isNamed)
-    this.#calls.dismiss(isNamed)
+    this.#dismissOpen(isNamed)
+  }
+  #dismissOpen(test: CallerTest): void {
+    for (const open of [this.#feeds, this.#replies, this.#calls]) open.dismiss(test)
+  }
+  listCallers(kinds: readonly string[]): Promise<ListedCaller[]> {
+    return this.#admission.dismissals.list(kinds, async note => {
+      const [begun, until] = [[...this.#running.keys()], performance.now() + IDENTIFY_WAIT_MS]
+      while (begun.some(incoming => this.#running.get(incoming) === null) && performance.now() < until)
+        await sleep(POLL_MS)
+      for (const who of this.#running.values()) if (who) note(who)
+      this.#dismissOpen(note)
+    })
   }
 
   /** Starts to accept calls, also after `close`. */
@@ -444,7 +467,7 @@ export class OpenGateway implements ObservedGateway {
   readonly close = async (): Promise<void> => {
     this.#stopAdmitting()
     const until = performance.now() + CLOSE_TIMEOUT_MS
-    while (this.#running > 0 && performance.now() < until) await sleep(CLOSE_POLL_MS)
+    while (this.#running.size > 0 && performance.now() < until) await sleep(POLL_MS)
   }
   #stopAdmitting(): void {
     this.#admission.isClosing = true

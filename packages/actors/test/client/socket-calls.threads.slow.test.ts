@@ -172,7 +172,7 @@ test("dismiss cuts off a revoked session's streamed reply, and lets its running 
   const reply = page.talk.ask.slow()
   const values = await page.source.ask.numbers()
   headers['authorization'] = 'eve'
-  api.dismiss(user, () => true)
+  void api.dismiss(user, () => true)
   await expect(Array.fromAsync(values)).rejects.toMatchObject({ code: 'unreachable' })
   expect([await reply, ways]).toEqual([1, ['websocket', 'websocket']])
 })

@@ -41,7 +41,7 @@ async function open(options: GatewayOptions = {}) {
   }
   const revoke = (name: string): void => {
     sessions.valid.delete(name)
-    api.dismiss(member, who => who === name)
+    void api.dismiss(member, who => who === name)
   }
   const ann = client<typeof api>(server.url, { headers: () => ({ authorization: 'ann' }) })
   return { rooms, sessions, messages, follow, revoke, ann }

@@ -66,6 +66,8 @@ type ClusterRequest =
   | 'retires'
   | 'nameMoved'
   | 'earlierLeases'
+  | 'listCallers'
+  | 'dismissCallers'
   | RegistryOperation
 /** The calls that a process sends to the name registry. */
 export type RegistryOperation = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'

@@ -37,6 +37,7 @@ const NAMES = [
   'channelSenders',
   'leaseReport', 'earlierLeases',
   'returnReply', 'nameArriving',
+  'listCallers', 'dismissCallers',
 ] as const
 export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES

@@ -4,9 +4,15 @@
 // - A request is dismissed only by a call that names its caller, and that came after its `identify` began.
 // - The dismissals form a list from older to newer. So one is garbage once no request that began before it is left.
 import type { Identity } from '../../api/identity.ts'
+import type { CallerTest, ListedCaller } from '../../core/cluster/dismissals.ts'
 import { Denied } from '../problem.ts'
+import { keyOf } from '../values.ts'
+import { shortKey } from './limits.ts'
 
-export type CallerTest = (who: Identity) => boolean
+export type { CallerTest }
+
+/** Returns the text by which nodes name a caller to each other. */
+export const callerKeyOf = (who: Identity): string => shortKey(keyOf(who))
 
 interface Link {
   next?: Link & { readonly test: CallerTest }
@@ -14,10 +20,33 @@ interface Link {
 
 export class Dismissals {
   #latest: Link = {}
+  #listings = 0
+  /** For each caller of the latest listing: the number of the listing since which it has been in all of them. */
+  #listedSince = new Map<string, number>()
 
   add(test: CallerTest): void {
     this.#latest.next = { test }
     this.#latest = this.#latest.next
+  }
+  /**
+   * Lists the callers of these kinds for a dismissal on another node. `visit` passes all known callers to its argument.
+   * A request that has begun before, and whose caller shows only later, counts as dismissed.
+   */
+  async list(kinds: readonly string[], visit: (note: CallerTest) => Promise<void>): Promise<ListedCaller[]> {
+    const callers = new Map<string, Identity>()
+    const isOfKind: CallerTest = who => kinds.includes(who['~identity'])
+    let test: CallerTest = who => {
+      callers.set(callerKeyOf(who), who)
+      return false
+    }
+    this.add(who => test(who))
+    await visit(test)
+    const listing = ++this.#listings
+    test = who => isOfKind(who) && (this.#listedSince.get(callerKeyOf(who)) ?? Infinity) > listing
+    this.#listedSince = new Map(Array.from(callers.keys(), key => [key, this.#listedSince.get(key) ?? listing]))
+    const listed = [...callers].filter(([, who]) => isOfKind(who))
+    callers.clear() // the test keeps this scope for as long as an earlier WebSocket lives
+    return listed
   }
   /** Returns a watch for the dismissals from now on. */
   watch(): DismissalWatch {

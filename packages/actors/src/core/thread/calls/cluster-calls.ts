@@ -78,6 +78,11 @@ export const clusterCalls = {
   earlierLeases: byNode((core, args: [name: string, successor: string, longest: number]) =>
     core.nodes.leaseServers.succeed(...args),
   ),
+  listCallers: byAll([list('text')], (core, [kinds]: [string[]]) => core.nodes.dismissals.listCallers(kinds)),
+  dismissCallers: byAll(
+    [list('text'), { either: ['none', list('text')] }],
+    (core, args: [string[], string[] | undefined]) => core.nodes.dismissals.dismissCallers(...args),
+  ),
   checkEndedNodes: byHub((core, [ids]: [string[]]) => checkEndedNodes(core, ids)),
   /** The sender has forgotten these nodes, and needs another answer if it asks about their loss again. */
   forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),

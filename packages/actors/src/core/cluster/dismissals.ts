@@ -1,0 +1,114 @@
+// Takes `api.dismiss` to the gateways of all nodes. Its test is a function, which cannot be sent. So each node lists
+// the callers of its gateways, the test runs here, and the node dismisses those that match.
+//
+// Invariants:
+// - Only main threads take part, as only they have gateways.
+// - A node that is cut off gets a dismissal when it is back. One that joins gets those of the last KEEP_MS.
+// - One exchange with a node runs at a time. The dismissals that come meanwhile share the next one.
+// - If a node's callers cannot be sent or tested, all of those kinds are dismissed. Valid sessions survive that.
+import type { Identity } from '../actors/caller.ts'
+import type { NodeInfo } from '../peers/node-settings.ts'
+import { supports } from '../peers/release.ts'
+import { nameOf } from '../peers/thread-ids.ts'
+import type { ClusterThread } from './thread.ts'
+
+export type CallerTest = (who: Identity) => boolean
+/** A caller, with a text that is equal for equal callers. */
+export type ListedCaller = [key: string, who: Identity]
+
+export interface DismissingGateway {
+  /** Lists the callers of these kinds that have something open. Whoever may have escaped the list is dismissed. */
+  listCallers(kinds: readonly string[]): Promise<ListedCaller[]>
+  /** Dismisses the callers that pass `test`, which can ask for their keys. */
+  dismissHere(test: (who: Identity, key: () => string) => boolean): void
+}
+
+interface Dismissal {
+  readonly kind: string
+  readonly test: CallerTest
+  readonly at: number
+  /** By node id, once the exchange has ended: whether the node has confirmed. */
+  readonly outcomes: Map<string, boolean>
+  readonly resolve: () => void
+}
+
+/** How long `dismiss` waits for the confirmations. */
+const CONFIRM_TIMEOUT_MS = 5_000
+/** A node may serve callers for a while before this one learns that it has joined. */
+const KEEP_MS = 30_000
+
+const takesDismissals = ({ release }: NodeInfo): boolean => supports(release, 'dismissals')
+
+export class ClusterDismissals {
+  readonly gateways = new Set<DismissingGateway>()
+  readonly #core: ClusterThread
+  readonly #recent = new Set<Dismissal>()
+  /** The ids of the nodes with which an exchange runs. */
+  readonly #busy = new Set<string>()
+
+  constructor(core: ClusterThread) {
+    this.#core = core
+  }
+
+  /** Dismisses at once on this node. Resolves with the names of the other nodes that have not confirmed in time. */
+  dismiss(kind: string, test: CallerTest): Promise<string[]> {
+    const core = this.#core
+    for (const gateway of this.gateways) gateway.dismissHere(test)
+    if (core.platform.node === undefined || core.phase.isClosed) return Promise.resolve([])
+    return new Promise(done => {
+      const outcomes = new Map<string, boolean>()
+      const resolve = (): void => {
+        cancel()
+        done(core.nodes.others.filter(({ id }) => outcomes.get(id) !== true).map(({ id }) => nameOf(id)))
+      }
+      const cancel = core.later(CONFIRM_TIMEOUT_MS, resolve)
+      this.#recent.add({ kind, test, at: core.platform.now(), outcomes, resolve })
+      // A node's release is unknown until a link to it exists, which any notice opens.
+      for (const { id, release } of core.nodes.others)
+        if (release === 0) core.calls.send(core.threadIds.number(`${id}/0`), 'goneBefore', [[], [], []])
+      this.update()
+    })
+  }
+  /** Goes on with the recent dismissals. Call it when the nodes have changed. */
+  update(): void {
+    if (this.#recent.size === 0) return
+    const nodes = this.#core.nodes.others.filter(node => node.release === 0 || takesDismissals(node))
+    const oldest = this.#core.platform.now() - KEEP_MS
+    for (const dismissal of this.#recent) {
+      const open = nodes.filter(({ id }) => !dismissal.outcomes.has(id))
+      if (open.length === 0) dismissal.resolve()
+      if (open.length === 0 && dismissal.at < oldest) this.#recent.delete(dismissal)
+    }
+    for (const { id } of nodes.filter(takesDismissals)) if (!this.#busy.has(id)) void this.#exchange(id)
+  }
+  async #exchange(id: string): Promise<void> {
+    const due = [...this.#recent].filter(({ outcomes }) => !outcomes.has(id))
+    if (due.length === 0) return
+    const { calls, threadIds } = this.#core
+    const kinds = [...new Set(due.map(({ kind }) => kind))]
+    this.#busy.add(id)
+    const keys = await calls
+      .ask(threadIds.number(`${id}/0`), 'listCallers', [kinds])
+      .then(listed => (listed as ListedCaller[]).filter(([, who]) => due.some(({ test }) => test(who))))
+      .then(named => named.map(([key]) => key))
+      .catch(() => undefined)
+    const [{ status }] = await Promise.allSettled([
+      calls.ask(threadIds.number(`${id}/0`), 'dismissCallers', [kinds, keys]),
+    ])
+    for (const { outcomes } of due) outcomes.set(id, status === 'fulfilled')
+    this.#busy.delete(id)
+    this.update()
+  }
+
+  // ── for another node ──────────────────────────────────────────────────────────────────────────────────────────
+
+  async listCallers(kinds: readonly string[]): Promise<ListedCaller[]> {
+    return (await Promise.all(Array.from(this.gateways, gateway => gateway.listCallers(kinds)))).flat()
+  }
+  /** Without `keys`, dismisses all callers of these kinds. */
+  dismissCallers(kinds: readonly string[], keys: readonly string[] | undefined): void {
+    const named = keys && new Set(keys)
+    for (const gateway of this.gateways)
+      gateway.dismissHere((who, key) => kinds.includes(who['~identity']) && (named?.has(key()) ?? true))
+  }
+}
