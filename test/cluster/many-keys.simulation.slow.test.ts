@@ -248,6 +248,16 @@ describe('keys that sleep', () => {
       expect((await at(1).ask.lateness())[0]).toBeLessThan(100)
     }))
 
+  test.for([2, 4])('a key keeps the leader that it elects as it wakes, so its timer is on time (seed %i)', seed =>
+    simulateWithDisks(seed, async cluster => {
+      const a = cluster.system('a')
+      const at = await open(a, { idle: 2_000 })
+      await Promise.all(range(3).map(key => at(key).ask.remind(10_000)))
+      await a.sleep(12_000)
+      for (const key of range(3)) expect((await at(key).ask.lateness())[0]).toBeLessThan(100)
+    }),
+  )
+
   test('the leader of a sleeping key can be replaced, and the new replica is repaired in its turn', () =>
     withCaller(6, async (a, cluster) => {
       await cluster.join('e')
