@@ -6,80 +6,28 @@
 // - Numbers have no gaps. An abandoned call's number is sent without its command, so the call cannot run later.
 // - A call is answered, or fails shortly before its deadline (client/expiry.ts). A failed tell becomes a dead letter.
 // - A call that times out has `ran: 'no'` only if it was never sent.
-import {
-  ActorStopped,
-  after,
-  type AnyRef,
-  behavior,
-  type Ended,
-  type Later,
-  type Ref,
-  Refusal,
-  select,
-} from '@troupe/actors'
-import {
-  type CallKey,
-  declareTraits,
-  handlerOf,
-  type NumberedTell,
-  ONCE,
-  readCall,
-  remainingTime,
-  type Sealed,
-  TELL_BATCH,
-  writeCall,
-} from '@troupe/actors/hosting'
-import { clock, isPlaceGone, isWorking, keyForwarderOf, retry, seal, stopIfIdle, unseal } from '@troupe/actors/internal'
+import { ActorStopped, after, type AnyRef, behavior, type Ended, type Later, type Ref, select } from '@troupe/actors'
+import { type CallKey, declareTraits, handlerOf, type NumberedTell, ONCE, readCall, remainingTime, type Sealed, TELL_BATCH, writeCall } from '@troupe/actors/hosting'
+import { clock, isPlaceGone, isWorking, keyForwarderOf, retry, seal, stopIfIdle } from '@troupe/actors/internal'
 import type { Ballot } from '../ballot.ts'
-import type { Outcome } from '../log/replica-events.ts'
-import {
-  addWrite,
-  countWaiting,
-  type ProxyState,
-  type ProxyContext,
-  isDormant,
-  isIdle,
-  initialProxyState,
-  type PendingWrite,
-  scheduleFlush,
-  type WaitingCall,
-} from './client/calls.ts'
-import {
-  DEADLINE_MARGIN_MS,
-  expireCalls,
-  fail,
-  LEADER_TIMEOUT_MS,
-  nextExpiry,
-  TICK_INTERVAL_MS,
-  OPENING,
-} from './client/expiry.ts'
-import type { CallResult, Command } from './machine/command.ts'
+import { countWaiting, type ProxyState, type ProxyContext, isDormant, isIdle, initialProxyState, scheduleFlush } from './client/calls.ts'
+import { DEADLINE_MARGIN_MS, expireCalls, fail, LEADER_TIMEOUT_MS, nextExpiry, TICK_INTERVAL_MS, OPENING } from './client/expiry.ts'
+import type { Command } from './machine/command.ts'
 import { KEY_RETENTION_MS } from './machine/keyed-answers.ts'
 import { GroupRefused } from './group-errors.ts'
 import { findOrStartReplicas, wasDeleted } from './group-status.ts'
 import { noteContact, threadSilence } from './liveness.ts'
 import { noteRoundTrip, releasePermit, tryPermit, yieldPermit } from './client/permits.ts'
-import {
-  followLeader,
-  idOf,
-  askForLeader,
-  isBetterLeader,
-  isRuledOut,
-  lacksMajority,
-  updateContacts,
-  ruleOut,
-  searchReplicas,
-  searchMissingReplicas,
-  handleRedirect,
-} from './client/leader-search.ts'
-import { isPendingTell, rejectCall, reportStopped } from './client/lost-tells.ts'
+import { followLeader, idOf, askForLeader, isBetterLeader, isRuledOut, updateContacts, ruleOut, searchMissingReplicas, handleRedirect } from './client/leader-search.ts'
+import { isPendingTell, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
-import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
+import { enqueueNumbered } from './client/numbered-tells.ts'
 import { parkSession, resumeSession } from './client/parked-sessions.ts'
-import { admit, maxInFlight, paceTells, tryShed } from './client/overload.ts'
-import type { CallKind } from './client/window.ts'
-import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
+import { admit, paceTells } from './client/overload.ts'
+import type { ReplicaEndpoint, ReplicaResponse } from './replica-messages.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
+import { deliverAnswer, handleResponse, renewSession } from './client/responses.ts'
+import { cancelTick, enqueue, enqueueOwn, hasUnsentStaleRead, LEADER_INQUIRY_MS, retryStaleReads, scheduleTick, send, sendStaleReads } from './client/sending.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
 export const CALL = ''
@@ -97,8 +45,6 @@ export const MEMBERS = 'members'
 /** The built-in handler by which followers subscribe. With `true` as one more argument, its turn counts as no change. */
 const FOLLOW = '~follow'
 
-/** If the leader is silent for this long, the proxy asks all replicas who leads. */
-const LEADER_INQUIRY_MS = 2 * TICK_INTERVAL_MS
 /**
  * The timeout for a silent leader in a group of one replica. Longer than LEADER_TIMEOUT_MS, as no other replica can
  * answer, and a search adds to its load.
@@ -410,270 +356,3 @@ function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknow
   return reply
 }
 
-// ── the queue ───────────────────────────────────────────────────────────────────────────────────────────────────
-/** Schedules a tick in `ms`, unless one is due sooner. */
-function scheduleTick(ctx: ProxyContext, ms = TICK_INTERVAL_MS): void {
-  const { state } = ctx
-  if (state.tick !== undefined && (!state.isKeyed || state.tickAt <= clock(ctx) + ms)) return
-  ctx.cancel(state.tick)
-  state.tick = ctx.after(ms, 'look')
-  state.tickAt = clock(ctx) + ms
-}
-function cancelTick(ctx: ProxyContext): void {
-  ctx.cancel(ctx.state.tick)
-  ctx.state.tick = undefined
-}
-function enqueue(
-  ctx: ProxyContext,
-  command: Sealed,
-  reply: Later<unknown> | undefined,
-  ms: number,
-  key?: CallKey,
-  handler?: string,
-): void {
-  const { state } = ctx
-  const startedAt = clock(ctx)
-  const until = startedAt + ms - DEADLINE_MARGIN_MS
-  const sender = reply && ctx.sender
-  const position = state.writes++
-  addWrite(state, {
-    reply,
-    startedAt,
-    until,
-    sender,
-    command,
-    position,
-    isSent: false,
-    key,
-    handler,
-  })
-}
-/** Queues a command of the proxy itself, for which no caller waits. */
-function enqueueOwn(ctx: ProxyContext, command: Command): void {
-  enqueue(ctx, seal(ctx, command), undefined, Infinity)
-}
-
-// ── out ─────────────────────────────────────────────────────────────────────────────────────────────────────────
-
-function send(ctx: ProxyContext): void {
-  const { state } = ctx
-  const { leader, pending } = state
-  sendStaleReads(state)
-  if (state.size === 0) state.isKeyed ||= keyForwarderOf(ctx) !== undefined
-  if (state.isKeyed) {
-    if (isDormant(state)) return releasePermit(ctx)
-    if (!tryPermit(ctx)) return
-    if (lacksMajority(ctx)) searchMissingReplicas(ctx, clock(ctx))
-    if (state.owesInquiry) askForLeader(ctx, clock(ctx))
-    scheduleTick(ctx)
-  }
-  if (leader === undefined) return searchReplicas(ctx)
-  numberWrites(ctx)
-  if (pending.size > 0 && state.session === 0) {
-    if (state.isOpening) return
-    state.isOpening = true
-    state.openingAt = clock(ctx)
-    return leader.tell.open(0)
-  }
-  const held = sendWrites(ctx, leader)
-  const hasMoreReads = sendReads(ctx, leader, held)
-  state.isHeld = held < Infinity || hasMoreReads
-}
-function sendStaleReads({ reading, contacts }: ProxyState): void {
-  for (const [number, read] of reading) {
-    if (!read.isStale || read.isSent || contacts.length === 0) continue
-    read.isSent = true
-    contacts[read.tries % contacts.length]!.tell.read(number, read.query, true)
-  }
-}
-/** Gives numbers to the writes of the backlog for which the window has room. */
-function numberWrites(ctx: ProxyContext): void {
-  const { state } = ctx
-  const { backlog, pending } = state
-  for (const call of backlog) {
-    if (pending.size >= maxInFlight(ctx, 'writes')) return
-    backlog.delete(call)
-    if (!tryShed(ctx, 'writes', call, backlog.size)) pending.set(state.next++, call)
-  }
-}
-/**
- * Sends the reads that arrived before the write at position `held`, the first not yet sent. Returns true if the limit of
- * reads in flight is reached and more wait.
- */
-function sendReads(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number): boolean {
-  const { reading } = ctx.state
-  const maxReads = maxInFlight(ctx, 'reads')
-  let ahead = 0
-  for (const [number, read] of reading) {
-    if (read.position > held) return false
-    if (!read.isStale && ahead >= maxReads) return true
-    if (read.isQueued && tryShed(ctx, 'reads', read, reading.size - ahead - 1)) {
-      reading.delete(number)
-      continue
-    }
-    if (!read.isStale) ahead++
-    if (read.isSent) continue
-    read.isQueued = false
-    read.isSent = true
-    leader.tell.read(number, read.query, read.isStale)
-  }
-  return false
-}
-/**
- * Sends the unsent writes that fit the limit of calls in flight, one message per range of consecutive sequence numbers.
- * Returns the position of the first write that is held back, or Infinity.
- */
-function sendWrites(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>): number {
-  const { session, pending, backlog, next, window } = ctx.state
-  const answered = pending.keys().next().value ?? next
-  let first = 0
-  let run: (Sealed | undefined)[] = []
-  let keys: NumberedKey[] | undefined
-  const end = (): void => {
-    if (keys !== undefined) leader.tell.submit(session, answered, first, run, keys)
-    else if (run.length > 0) leader.tell.submit(session, answered, first, run)
-    run = []
-    keys = undefined
-  }
-  let held = backlog.size === 0 ? Infinity : backlog.values().next().value!.position
-  let room = window.writes
-  for (const [number, call] of pending) {
-    if (room-- === 0) {
-      held = call.position
-      break
-    }
-    if (call.isSent || number !== first + run.length) end()
-    if (call.isSent) continue
-    if (run.length === 0) first = number
-    call.isSent = true
-    call.open = (call.open ?? 0) + 1
-    run.push(call.command)
-    if (call.key === undefined) continue
-    const { key, age, digest, softDigest } = call.key
-    keys ??= []
-    keys.push([number, key, age && age + clock(ctx) - call.startedAt, digest, softDigest])
-  }
-  end()
-  return held
-}
-
-/**
- * True if a stale read (one that any replica may answer) has not been sent yet, as happens while no replica is known.
- */
-function hasUnsentStaleRead({ reading }: ProxyState): boolean {
-  return reading.values().some(({ isStale, isSent }) => isStale && !isSent)
-}
-/** Moves stale reads that have waited too long to the next replica, as the previous one may be unreachable. */
-function retryStaleReads({ reading }: ProxyState, now: number): void {
-  for (const read of reading.values()) {
-    if (!read.isStale || now - read.startedAt <= LEADER_INQUIRY_MS * (read.tries + 1)) continue
-    read.tries++
-    read.isSent = false
-  }
-}
-// ── in ──────────────────────────────────────────────────────────────────────────────────────────────────────────
-
-/** The outcomes that prove that one send of a call was not applied. */
-const NOT_APPLIED = new Set<Outcome<Sealed>['kind']>(['not-leader', 'full', 'early', 'expired'])
-
-/** Handles one response from a replica. Returns true if it shows that the replica does not lead. */
-export function handleResponse(ctx: ProxyContext, [what, number, outcome, session]: ReplicaResponse): boolean {
-  const { state } = ctx
-  // ignore a response from an earlier session, as call numbers restart with each session
-  const call = what === 'call' && session === state.session ? state.pending.get(number) : undefined
-  if (call !== undefined && NOT_APPLIED.has(outcome.kind)) call.open!--
-  if (outcome.kind === 'not-leader' || outcome.kind === 'unknown') return true
-  if (what === 'read') return handleReadResponse(ctx, number, outcome)
-  if (what === 'open') {
-    state.isOpening = false
-    // ignore a second session, opened by a retry: the numbers continue in the first
-    if (outcome.kind === 'opened' && state.session === 0) state.session = outcome.session
-    scheduleFlush(ctx)
-    return false
-  }
-  if (call === undefined) return false
-  switch (outcome.kind) {
-    case 'early':
-      for (const [later, laterCall] of state.pending) if (later >= outcome.next) laterCall.isSent = false
-      scheduleFlush(ctx)
-      return false
-    case 'full':
-      call.isSent = false // the next tick sends the call again
-      return false
-    case 'expired':
-      renewSession(ctx, number, call.open === 0)
-      return false
-    case 'done':
-      noteAnswer(state, 'writes', call)
-      state.writtenAt = state.answeredAt
-      deliverAnswer(ctx, call, outcome.reply)
-      call.arrived?.resolve()
-      state.isStallLogged = false
-      break
-    default:
-      if (call.key === undefined) fail(ctx, call)
-      else rejectInDoubt(ctx, call)
-  }
-  state.pending.delete(number)
-  return false
-}
-function handleReadResponse(ctx: ProxyContext, number: number, outcome: Outcome<Sealed>): boolean {
-  const { reading } = ctx.state
-  const read = reading.get(number)
-  if (read === undefined) return false
-  if (outcome.kind !== 'read' || (read.isProbe && !takeProbe(ctx, unseal(ctx, outcome.reply) as CallResult))) {
-    read.isSent = false
-    return false
-  }
-  reading.delete(number)
-  if (read.isProbe) {
-    scheduleFlush(ctx)
-    return false
-  }
-  if (!read.isStale) noteAnswer(ctx.state, 'reads', read)
-  deliverAnswer(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
-  return false
-}
-function noteAnswer(state: ProxyState, kind: CallKind, { startedAt }: WaitingCall): void {
-  state.answeredAt = state.lastContactAt
-  state.window.answered(kind, state.answeredAt - startedAt)
-}
-/** Passes an answer to its caller, or starts waiting for a deferred reply. `age` is set for stale reads. */
-function deliverAnswer(
-  ctx: ProxyContext,
-  waiting: WaitingCall & Partial<PendingWrite>,
-  sealed: Sealed,
-  age?: number,
-): void {
-  const answer = unseal(ctx, sealed) as CallResult
-  if (waiting.key?.isTell === true && !('error' in answer)) waiting.reply?.resolve(undefined)
-  else if ('late' in answer) {
-    ctx.state.deferred.set(answer.late, waiting)
-    ctx.state.leader?.tell.waits([answer.late])
-  } else if ('error' in answer) rejectCall(ctx, waiting, answer.error)
-  else waiting.reply?.resolve(age === undefined ? answer.value : { value: answer.value, age })
-}
-
-/**
- * Handles an expired session: renumbers the unapplied calls for a new session, and fails those that may have been
- * applied. `isSure` means that call number `from` is known not to be applied, and so no later call is.
- */
-function renewSession(ctx: ProxyContext, from: number, isSure: boolean): void {
-  const { state } = ctx
-  const { pending } = state
-  const all = [...pending]
-  pending.clear()
-  state.session = 0
-  state.next = 1
-  for (const [number, call] of all) {
-    const isLost = call.open && !(isSure && number >= from)
-    if (isLost && call.isNumbered !== true) fail(ctx, call)
-    else pending.set(state.next++, Object.assign(call, { isSent: false, open: call.open && 0 }))
-  }
-  scheduleFlush(ctx)
-}
-/** Rejects a repeated call with an idempotency key, when it is unknown whether the first attempt ran. */
-function rejectInDoubt(ctx: ProxyContext, call: PendingWrite): void {
-  const message = `${ctx.state.group}: this call is a repeat, and it is not known whether the first one ran`
-  rejectCall(ctx, call, new Refusal('in-doubt', undefined, { message, ran: 'unknown' }))
-}

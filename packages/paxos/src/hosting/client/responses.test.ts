@@ -1,9 +1,9 @@
 import type { Later, Ref } from '@troupe/actors'
 import { expect, test } from 'vitest'
-import { type ProxyContext, initialProxyState } from './client/calls.ts'
-import { handleResponse } from './replica-client.ts'
-import { isBetterLeader } from './client/leader-search.ts'
-import type { ReplicaEndpoint } from './replica-messages.ts'
+import { type ProxyContext, initialProxyState } from './calls.ts'
+import { handleResponse } from './responses.ts'
+import { isBetterLeader } from './leader-search.ts'
+import type { ReplicaEndpoint } from '../replica-messages.ts'
 
 const gateway = (): ProxyContext => ({ state: initialProxyState('g'), pipe() {} }) as unknown as ProxyContext
 
