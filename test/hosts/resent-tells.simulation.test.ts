@@ -4,7 +4,7 @@ import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { available, sharded } from '@troupe/ring'
-import { counter, mergeable } from '@troupe/ring/mergeable'
+import { counter, mergeable, register } from '@troupe/ring/mergeable'
 import { expect, test } from 'vitest'
 import { perKey } from '../fixtures/per-key.ts'
 
@@ -12,6 +12,14 @@ const sink = behavior(import.meta, {
   name: 'sink',
   state: () => ({ ids: [] as number[] }),
   handlers: { note: (ctx, id: number) => void ctx.state.ids.push(id), ids: ctx => ctx.state.ids },
+})
+const mergingSink = behavior(import.meta, {
+  name: 'merging sink',
+  state: () => mergeable({ ids: register<number[]>([]) }),
+  handlers: {
+    note: (ctx, id: number) => void (ctx.state.ids.value = [...ctx.state.ids.value, id]),
+    ids: ctx => ctx.state.ids.value,
+  },
 })
 const source = behavior(import.meta, {
   name: 'source',
@@ -34,6 +42,7 @@ const HOSTS: Record<string, (system: System) => Promise<Sink[]>> = {
   pool: async system => [await system.spawn(pool(sink, { size: 1 }))],
   'sharded(persistent)': async system => keysOf(await system.spawn(sharded(persistent(sink), { shards: 6 }))),
   'sharded(replicated)': async system => keysOf(await system.spawn(sharded(replicated(sink, inMemory), { shards: 6 }))),
+  available: async system => [await system.spawn(available(mergingSink, inMemory))],
   "the manual's host": async system => keysOf(await system.spawn(perKey(sink, 'sinks'))),
 }
 

@@ -80,9 +80,8 @@ export class KeyActors {
     this.#settings = settings
   }
 
-  /** Forwards the message that the host is handling to the key's actor. */
+  /** Forwards the message that the host is handling to the key's actor. Call `tryPark` first. */
   forward(ctx: Context, key: string, method: string, args: readonly unknown[]): void {
-    if (this.tryPark(ctx, key)) return
     const actor = this.#at(key)
     if (this.#acceptsMessages(actor)) return ctx.forward(actor.ref, method, ...args)
     const send = holdMessage(ctx)

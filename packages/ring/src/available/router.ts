@@ -20,7 +20,7 @@ import {
   select,
   SystemClosed,
 } from '@troupe/actors'
-import { detached, readCall, remainingTime, slotOf, rulesOf, sites } from '@troupe/actors/hosting'
+import { detached, readCall, remainingTime, slotOf, rulesOf, sites, writeCall } from '@troupe/actors/hosting'
 import { clock, FLUSH, type FollowerWire, type LastingScope, supports, type TimerData } from '@troupe/actors/internal'
 import { deferReply } from '../sharding/deferred-reply.ts'
 import type { Replica } from './protocol/replica.ts'
@@ -60,6 +60,7 @@ export interface MovedRoutes {
   readonly routes: ReadonlyMap<number, string>
   readonly served: ReadonlyMap<number, string>
   readonly pending: ReadonlyMap<number, PendingRoute>
+  readonly seenTells: readonly [current: Set<string>, previous: Set<string>]
 }
 interface PendingRoute {
   readonly to: string
@@ -97,6 +98,8 @@ export const STOP = '~stop'
 const LISTENER = '~listener#'
 /** How often a router that its host has left behind checks the nodes of its remaining calls. */
 const REMAINING_CALLS_POLL_MS = 100
+/** How many tells of replicated actors a node remembers at least. A new leader resends only the last few. */
+const MAX_SEEN_TELLS = 16_384
 
 export class Router {
   readonly #scope: LastingScope
@@ -118,6 +121,8 @@ export class Router {
    */
   readonly #soleServer = new Map<number, 'called' | 'quiet'>()
   #reachesAll = false
+  /** The ids of the latest tells of replicated actors. Routes can change, so their numbers may arrive out of order. */
+  #seenTells: MovedRoutes['seenTells'] = [new Set(), new Set()]
 
   constructor(scope: LastingScope, host: RouterHost, inner: AnyBehavior, actors: KeyActors) {
     this.#scope = scope
@@ -126,7 +131,7 @@ export class Router {
     this.#actors = actors
   }
   pack(): MovedRoutes {
-    return { routes: this.#routes, served: this.#served, pending: this.#pendingRoutes }
+    return { routes: this.#routes, served: this.#served, pending: this.#pendingRoutes, seenTells: this.#seenTells }
   }
   /**
    * Watches the calls that are still in flight when the host moves. Their replies stay on this thread, where nothing
@@ -140,7 +145,8 @@ export class Router {
     }
   }
   /** Call this once the replicas exist. */
-  unpack({ routes, served, pending }: MovedRoutes): void {
+  unpack({ routes, served, pending, seenTells }: MovedRoutes): void {
+    this.#seenTells = seenTells
     for (const [shard, to] of routes) this.#routes.set(shard, to)
     for (const [shard, key] of served) this.#served.set(shard, key)
     for (const [shard, route] of pending) this.#pendingRoutes.set(shard, route)
@@ -291,7 +297,8 @@ export class Router {
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
     if (method === SERVED) return this.#takeReport(key, args[0] === true)
     if (method === FOLLOWERS) return this.#actors.inheritFollowers(key, args[0] as FollowerWire[])
-    const handler = method.startsWith('~') ? readCall(method, args).handler : method
+    const builtIn = method.startsWith('~') ? readCall(method, args) : undefined
+    const handler = builtIn?.handler ?? method
     const owner = hops >= MAX_HOPS ? this.#lastDestination(hops, key) : this.#destinationOf(ctx, key, handler)
     const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
     const to = source ?? owner
@@ -301,6 +308,11 @@ export class Router {
     const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
     if (peer === undefined) {
       if (method === TIMERS) return this.#actors.inheritTimers(key, args[0] as TimerData[])
+      if (this.#actors.tryPark(ctx, key)) return
+      if (builtIn?.key?.isTell === true) {
+        if (!this.#tryRecordTell(builtIn.key.key)) return
+        ;[method, ...args] = writeCall({ ...builtIn, key: undefined })
+      }
       if (readonly !== true && !handler.startsWith('~')) this.#noteCall(key)
       return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, args))
     }
@@ -322,6 +334,13 @@ export class Router {
     const shard = slotOf(key, this.#host.settings.shards)
     if (hops !== TO_SOURCE || this.#soleServer.has(shard) || !this.#host.copyOf(shard)) return this.#host.node
     return sites(this.#scope).every(({ state }) => state === 'up') ? this.#choose(shard) : this.#host.node
+  }
+  /** Returns false if this node has had that tell of a replicated actor before. */
+  #tryRecordTell(id: string): boolean {
+    const [current, previous] = this.#seenTells
+    if (current.has(id) || previous.has(id)) return false
+    if (current.add(id).size >= MAX_SEEN_TELLS) this.#seenTells = [new Set(), current]
+    return true
   }
   #noteCall(key: string): void {
     const shard = slotOf(key, this.#host.settings.shards)

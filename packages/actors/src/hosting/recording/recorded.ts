@@ -9,6 +9,8 @@ import { readCall, type RoutedCall, writeCall } from '../../core/actors/call.ts'
 import { ROUTE_ONCE, RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ValueHasher } from '../../core/actors/value-hash.ts'
 import { handlerIn, ONCE } from '../../core/behaviors/built-in.ts'
+import { traitsOf } from '../../core/behaviors/traits.ts'
+import { supports } from '../../core/peers/release.ts'
 import { Sealed as SealedValue, sealedBy, unsealed } from '../../core/values/sealed.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { AnyBehavior } from '../../api/behavior.ts'
@@ -143,17 +145,19 @@ function asRepeatable(ref: RoutedRef, from: string, number: number, call: Routed
   // A router's numbers are lost with it. That is enough unless its actors outlive it.
   const isNumbered = group.protocol.methods.has(ROUTE_ONCE) && !protocol.isPersistent
   if (isNumbered || handler.startsWith('~')) return writeCall(call)
-  if (ref.remembers) {
-    // A sender's name may be too long for a key, or no text. Its end is random, and the hash covers the rest.
-    const key = JSON.stringify([number, from.slice(-40), new ValueHasher(undefined).hash(from)])
-    return writeCall({ ...call, key: { key, age: undefined, isTell: true } })
-  }
-  if (!protocol.idempotent.has(handler)) {
-    const text = `the group '${group.name}' cannot recognize a repeated tell, so it may handle '${handler}' twice if a replicated sender changes its leader; make that handler safe to repeat, and declare it idempotent`
+  const { sites, stateChecks } = group.core as HostingThread
+  const hasCopies = traitsOf(group.protocol)?.sessions === true
+  if (!ref.remembers && !protocol.idempotent.has(handler)) {
+    const text = `the group '${group.name}' cannot always recognize a repeated tell, so it may handle '${handler}' twice if a replicated sender changes its leader; make that handler safe to repeat, and declare it idempotent`
     const line = { actor: ref.id, level: 'warn', text, data: undefined }
-    ;(group.core as HostingThread).stateChecks.logOnce(line)
+    stateChecks.logOnce(line)
   }
-  return writeCall(call)
+  // Each copy of an available actor knows the tells that it has had itself.
+  if (!ref.remembers && !(hasCopies && sites.all.every(({ release }) => supports(release, 'keyHandover'))))
+    return writeCall(call)
+  // A sender's name may be too long for a key, or no text. Its end is random, and the hash covers the rest.
+  const key = JSON.stringify([number, from.slice(-40), new ValueHasher(undefined).hash(from)])
+  return writeCall({ ...call, key: { key, age: undefined, isTell: true } })
 }
 
 /**
