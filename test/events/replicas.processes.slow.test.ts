@@ -22,8 +22,12 @@ describe.skipIf(!hasNats)('a new stream on three servers', { timeout: 120_000 },
     await writer.ask.note('a')
     const { streams } = await adminOf(servers[0]!)
     const copies = (await hasSafeReplicas(servers[0]!)) ? 3 : 1
-    expect([(await streams.info(STREAM)).config.num_replicas, log.filter(line => line.includes('replicas'))]).toEqual([copies, []])
-    const holders = async (): Promise<number> => (await Promise.all(servers.map(one => one.messages()))).filter(Boolean).length
+    expect([(await streams.info(STREAM)).config.num_replicas, log.filter(line => line.includes('replicas'))]).toEqual([
+      copies,
+      [],
+    ])
+    const holders = async (): Promise<number> =>
+      (await Promise.all(servers.map(one => one.messages()))).filter(Boolean).length
     await expect.poll(holders, PATIENT).toBe(copies)
 
     if (copies === 3) await servers[2]!.kill()

@@ -7,18 +7,55 @@
 // - A call is answered, or fails shortly before its deadline (client/expiry.ts). A failed tell becomes a dead letter.
 // - A call that times out has `ran: 'no'` only if it was never sent.
 import { ActorStopped, after, type AnyRef, behavior, type Ended, type Later, type Ref, select } from '@troupe/actors'
-import { type CallKey, declareTraits, handlerOf, type NumberedTell, ONCE, readCall, remainingTime, type Sealed, TELL_BATCH, writeCall } from '@troupe/actors/hosting'
+import {
+  type CallKey,
+  declareTraits,
+  handlerOf,
+  type NumberedTell,
+  ONCE,
+  readCall,
+  remainingTime,
+  type Sealed,
+  TELL_BATCH,
+  writeCall,
+} from '@troupe/actors/hosting'
 import { clock, isPlaceGone, isWorking, keyForwarderOf, retry, seal, stopIfIdle } from '@troupe/actors/internal'
 import type { Ballot } from '../ballot.ts'
-import { countWaiting, type ProxyState, type ProxyContext, isDormant, isIdle, initialProxyState, scheduleFlush } from './client/calls.ts'
-import { DEADLINE_MARGIN_MS, expireCalls, fail, LEADER_TIMEOUT_MS, nextExpiry, TICK_INTERVAL_MS, OPENING } from './client/expiry.ts'
+import {
+  countWaiting,
+  type ProxyState,
+  type ProxyContext,
+  isDormant,
+  isIdle,
+  initialProxyState,
+  scheduleFlush,
+} from './client/calls.ts'
+import {
+  DEADLINE_MARGIN_MS,
+  expireCalls,
+  fail,
+  LEADER_TIMEOUT_MS,
+  nextExpiry,
+  TICK_INTERVAL_MS,
+  OPENING,
+} from './client/expiry.ts'
 import type { Command } from './machine/command.ts'
 import { KEY_RETENTION_MS } from './machine/keyed-answers.ts'
 import { GroupRefused } from './group-errors.ts'
 import { findOrStartReplicas, wasDeleted } from './group-status.ts'
 import { noteContact, threadSilence } from './liveness.ts'
 import { noteRoundTrip, releasePermit, tryPermit, yieldPermit } from './client/permits.ts'
-import { followLeader, idOf, askForLeader, isBetterLeader, isRuledOut, updateContacts, ruleOut, searchMissingReplicas, handleRedirect } from './client/leader-search.ts'
+import {
+  followLeader,
+  idOf,
+  askForLeader,
+  isBetterLeader,
+  isRuledOut,
+  updateContacts,
+  ruleOut,
+  searchMissingReplicas,
+  handleRedirect,
+} from './client/leader-search.ts'
 import { isPendingTell, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered } from './client/numbered-tells.ts'
@@ -27,7 +64,17 @@ import { admit, paceTells } from './client/overload.ts'
 import type { ReplicaEndpoint, ReplicaResponse } from './replica-messages.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import { deliverAnswer, handleResponse, renewSession } from './client/responses.ts'
-import { cancelTick, enqueue, enqueueOwn, hasUnsentStaleRead, LEADER_INQUIRY_MS, retryStaleReads, scheduleTick, send, sendStaleReads } from './client/sending.ts'
+import {
+  cancelTick,
+  enqueue,
+  enqueueOwn,
+  hasUnsentStaleRead,
+  LEADER_INQUIRY_MS,
+  retryStaleReads,
+  scheduleTick,
+  send,
+  sendStaleReads,
+} from './client/sending.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
 export const CALL = ''
@@ -355,4 +402,3 @@ function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknow
     .finally(() => state.supervisorCalls--)
   return reply
 }
-

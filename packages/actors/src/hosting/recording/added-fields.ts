@@ -15,11 +15,19 @@ export const UNKNOWN_INIT: unknown = new Proxy(() => {}, {
   },
 })
 
+/** An init that has every property, with which a `state()` that reads its init can still show its fields. */
+const ANY_INIT: unknown = new Proxy(() => {}, {
+  get: (_, name) => (name === Symbol.toPrimitive ? () => 0 : name === Symbol.iterator ? () => [].values() : ANY_INIT),
+  apply: () => ANY_INIT,
+})
+
 export class AddedFields {
   /** The fields of a new state. Undefined if this code cannot make one. */
   #fields: Fields | undefined = undefined
   #deleted: readonly FieldPath[] = []
   defaults: readonly FieldDefault[] = []
+  /** The added fields whose defaults are unknown, as `state()` reads an init that is. */
+  withoutDefault: readonly FieldPath[] = []
 
   /**
    * Compares a state with a new one, both as plain data. Finds nothing if a callback throws. `deleted` is from the
@@ -27,6 +35,7 @@ export class AddedFields {
    */
   compare(state: () => unknown, newState: () => unknown, copy: <T>(value: T) => T, deleted = this.#deleted): void {
     this.#deleted = deleted
+    this.withoutDefault = []
     try {
       const fresh = newState()
       this.#fields = fieldsOf(fresh)
@@ -36,6 +45,22 @@ export class AddedFields {
       this.#fields = undefined
       this.defaults = []
     }
+  }
+  /**
+   * Called after `compare` if the init is unknown. No value of a made-up init is stored. A field that only some inits
+   * give is not taken for a new one, so it must be missing both for a full init and for an empty one.
+   */
+  findWithoutInit(state: () => unknown, newState: (init: unknown) => unknown): void {
+    if (this.#fields !== undefined) return
+    const [first, second = first] = [ANY_INIT, {}].flatMap(init => {
+      try {
+        const fresh = newState(init)
+        return [except(missingFields(fieldsOf(fresh), state()), this.#deleted).filter(path => !isGetter(fresh, path))]
+      } catch {
+        return []
+      }
+    })
+    this.withoutDefault = except(first, except(first, second ?? []))
   }
   /** Called when these defaults have been applied. A `restore` hook may have dropped them, so none is offered again. */
   forget(applied: readonly FieldDefault[]): void {

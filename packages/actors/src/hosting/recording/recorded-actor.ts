@@ -27,7 +27,7 @@ import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
 import { type StateShape, withShape } from '../../core/actors/state-shape.ts'
 import { newStateOf, shapeOfState } from '../../core/turns/state-copy.ts'
-import { type FieldPath, isRecord, setField, valueAt } from '../../core/values/fields.ts'
+import { type FieldPath, formatPath, isRecord, setField, valueAt } from '../../core/values/fields.ts'
 import { objectsIn } from '../../core/values/objects-in.ts'
 import { receiver, type Sends } from '../host.ts'
 import { AddedFields, type FieldDefault, UNKNOWN_INIT } from './added-fields.ts'
@@ -324,6 +324,12 @@ export class RecordedActor {
   get missingDefaults(): readonly (readonly [path: readonly string[], value: unknown])[] {
     return this.#added.defaults
   }
+  /** Explains why no handler may change the state until `offerInit`. Undefined unless an added field needs the init. */
+  get missingInit(): string | undefined {
+    const [path] = this.#added.withoutDefault
+    if (path === undefined) return undefined
+    return `its data lacks ${formatPath(path)}, and the init from which state() makes the default. Spawn it again with its init. A key gets that with the first call after the nodes have restarted`
+  }
   /** Sets those of the fields that the state lacks. Throws if a hook throws. */
   fill(defaults: readonly (readonly [path: readonly string[], value: unknown])[]): void {
     try {
@@ -350,7 +356,9 @@ export class RecordedActor {
   }
   #findAddedFields(newState: () => unknown, deleted?: readonly FieldPath[]): void {
     const { cell, behavior } = this.#recording
-    this.#added.compare(() => plainOf(behavior, cell.state), newState, this.#copy, deleted)
+    const state = (): unknown => plainOf(behavior, cell.state)
+    this.#added.compare(state, newState, this.#copy, deleted)
+    if (!this.hasInit) this.#added.findWithoutInit(state, init => plainOf(behavior, behavior.state(init as never)))
   }
   readonly #newPlainState = (): unknown => {
     const { cell, behavior } = this.#recording

@@ -57,7 +57,6 @@ export function enqueueOwn(ctx: ProxyContext, command: Command): void {
   enqueue(ctx, seal(ctx, command), undefined, Infinity)
 }
 
-
 export function send(ctx: ProxyContext): void {
   const { state } = ctx
   const { leader, pending } = state

@@ -83,11 +83,24 @@ export class ClientRequests {
     commands: readonly (Sealed | undefined)[],
     keys: readonly NumberedKey[] = NO_KEYS,
   ): void {
+    const { checked, machine } = this.#deps
+    if (machine.actor.missingInit !== undefined) machine.findInit(commands.filter(command => command !== undefined))
+    const { missingInit } = machine.actor
     let next = 0
+    let isWaiting = false
     for (const [at, command] of commands.entries()) {
       const number = first + at
-      if (this.#deps.checked.divergence !== undefined) this.#submitDiverged(client, session, answered, number, command)
-      else if (next < keys.length && keys[next]![0] === number)
+      if (checked.divergence !== undefined) this.#submitDiverged(client, session, answered, number, command)
+      else if (missingInit !== undefined && this.#deps.replica.isLeading) {
+        // An ask is refused. A tell, and all behind it, waits at its client for the spawn that brings the init.
+        const read = command && machine.read(command)
+        isWaiting ||= read?.[0] === 'once' || (read?.[0] === 'call' && !read[4])
+        const error = new GroupRefused(`${this.#deps.spec.group}: ${missingInit}`, false, 'no')
+        const refusal = read?.[0] === 'call' ? machine.seal({ error }) : undefined
+        const id = this.add(client, 'call', number, session, undefined, refusal)
+        if (isWaiting) this.reply(id, { kind: 'full' })
+        else this.calls.push({ id, session, number, answered, command: refusal ? undefined : command })
+      } else if (next < keys.length && keys[next]![0] === number)
         this.#submitKeyed(client, session, answered, command, keys[next++]!)
       else this.calls.push({ id: this.add(client, 'call', number, session), session, number, answered, command })
     }

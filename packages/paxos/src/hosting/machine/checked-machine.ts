@@ -146,6 +146,13 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     if (this.#group.actor.missingDefaults.length === 0 || this.divergence !== undefined) return false
     return this.#expected.length === 0 && this.#earlyFill?.[0] !== this.#slot && this.isTakingOver()
   }
+  /** Called as the replica takes over. Without the init no `fill` has preceded such a call, so its result is discarded. */
+  rejectUnfilledTurns(): void {
+    if (this.#group.actor.missingInit === undefined || this.isVerified || this.divergence !== undefined) return
+    const reason =
+      'state() has gained a field, and calls of the old code are unfinished. Start that code, and end it with close()'
+    this.divergence = { kind: 'unreadable', slot: this.#slot, reason }
+  }
   query(command: Sealed, time?: number): Sealed {
     return this.divergence === undefined ? this.#timed.query(command, time) : command
   }

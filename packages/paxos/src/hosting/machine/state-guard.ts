@@ -131,6 +131,7 @@ export class StateGuard {
   /** Proposes or schedules a checksum after the replica's steps. `isAlone` is true for a sole voter. */
   afterStep(now: number, isAlone: boolean): void {
     const { replica, checked } = this.#deps
+    if (checked.isTakingOver() && !replica.isCatchingUp) checked.rejectUnfilledTurns()
     checked.isAuthor = replica.isLeading && !replica.isCatchingUp && checked.divergence === undefined
     this.#snapshots.noteProgress(checked.lastTurn, now)
     if (checked.isVerified || checked.divergence !== undefined) this.#unverifiedSince = Infinity
