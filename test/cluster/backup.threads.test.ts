@@ -1,5 +1,6 @@
 // `system.backup` saves persistent, replicated and available actors at once, and a system starts from what it wrote.
 import { mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { behavior, createSystem, type System } from '@troupe/actors'
@@ -61,6 +62,20 @@ test('the backup of a system that is no node is a dataDir', async () => {
   await system.backup(at('monday'))
   await using restored = await createSystem({ threads: 0, dataDir: at('monday') })
   expect(await addPersistent(restored)).toBe(2)
+})
+
+test('onBackup adds files after the store is saved, and its error leaves no backup', async () => {
+  const onBackup = async (folder: string): Promise<void> => {
+    if (folder.includes('tuesday')) throw new Error('the users cannot be read')
+    await writeFile(join(folder, 'users.txt'), readdirSync(folder).join())
+  }
+  await using system = await createSystem({ threads: 0, dataDir: at('data'), onBackup })
+  await addPersistent(system)
+  await system.backup(at('monday'))
+  expect(await readFile(at('monday', 'users.txt'), 'utf8')).toBe('store.sqlite')
+  expect(statSync(at('monday', 'users.txt')).mode & 0o077).toBe(0)
+  await expect(system.backup(at('tuesday'))).rejects.toThrow('the users cannot be read')
+  expect(readdirSync(root).toSorted()).toEqual(['data', 'monday'])
 })
 
 test('the result and the log name what a backup lacks', async () => {

@@ -107,7 +107,7 @@ const ROWS: Row[] = [
   ['codec', { name: 'a', pack: fn, unpack: fn }, o => codec(class {}, o), { name: 'made', pack: fn, unpack: fn }],
   ['pool', { size: 1, strategy: 'byKey' }, o => pool(shop, o)],
   ['balancePolicy', { moves: 1, rest: 1 }, balancePolicy],
-  ['async createSystem', { ...limits, ...threadRules, balance: 'on', tracing: {}, node: {}, dataDir: 'a', store: {}, resourceLimits: {}, allowExitOnIdle: true, exitListeners: 'never', endWhileInspected: true, correctClock: true }, async o => (await createSystem(o)).close(), { threads: 0 }],
+  ['async createSystem', { ...limits, ...threadRules, balance: 'on', tracing: {}, node: {}, dataDir: 'a', store: {}, onBackup: () => {}, resourceLimits: {}, allowExitOnIdle: true, exitListeners: 'never', endWhileInspected: true, correctClock: true }, async o => (await createSystem(o)).close(), { threads: 0 }],
   ['createSystem: mailbox', { capacity: 1, bytes: 1 }, mailbox => open({ mailbox })],
   ['createSystem: balance', { every: 1, moves: 1, policy: fn, eager: true }, balance => open({ balance })],
   ['createSystem: resourceLimits', heap, resourceLimits => open({ resourceLimits })],

@@ -158,7 +158,7 @@ describe('createSystem', () => {
     [{ threads: 0, askDeadline: NaN }, 'createSystem: askDeadline is NaN; it must be a number above 0'],
     [
       { thread: 2 },
-      "createSystem: there is no option 'thread' (did you mean 'threads'?); there are threads, askDeadline, turnLimit, messageMemory, mailbox, snapshot, vault, shedding, balance, tracing, node, dataDir, store, resourceLimits, offload, allowExitOnIdle, exitListeners, endWhileInspected, correctClock, replaceThreads, blockedAfter, endBlockedAfter",
+      "createSystem: there is no option 'thread' (did you mean 'threads'?); there are threads, askDeadline, turnLimit, messageMemory, mailbox, snapshot, vault, shedding, balance, tracing, node, dataDir, store, onBackup, resourceLimits, offload, allowExitOnIdle, exitListeners, endWhileInspected, correctClock, replaceThreads, blockedAfter, endBlockedAfter",
     ],
     [
       { threads: 0, exitListeners: false },

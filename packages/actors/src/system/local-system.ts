@@ -133,7 +133,7 @@ export class LocalSystem extends SystemScope implements Methods<System> {
     let loaded = await import('./storage/backup.ts')
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-backup.js')
     const { core, settings } = this.#main
-    return await awaited(core, loaded.backUp(this as unknown as Sends, settings.store?.description, folder, options))
+    return await awaited(core, loaded.backUp(this as unknown as Sends, settings, folder, options))
   }
 
   async canStop(node?: string, options?: { wait?: number }): Promise<StopCheck> {

@@ -1,8 +1,8 @@
-// `system.backup`: the `dataDir`s of all nodes, and the store of persistent actors, in one folder.
+// `system.backup`: the `dataDir`s of all nodes, the store of persistent actors, and the files of `onBackup`, in one folder.
 //
 // Invariant: a node's folder in the backup restores all of its `dataDir`, so it has the store if the `dataDir` has.
 import { existsSync } from 'node:fs'
-import { link } from 'node:fs/promises'
+import { link, open, readdir } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
 import { makeDirectory, syncDirectory } from '../../disk/node-disk.ts'
@@ -12,19 +12,37 @@ import { receiver, type Sends } from '../../hosting/host.ts'
 import { environmentOf } from '../../hosting/recording/recorded.ts'
 import { STORE_FILE, type StoreDescription } from '../../store/description.ts'
 import { backupStore } from '../../store/sql/backup.ts'
+import type { SystemSettings } from '../options/options.ts'
 /** The system compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
 export function backUp(
   system: Sends,
-  store: StoreDescription | undefined,
+  { store, onBackup }: SystemSettings,
   folder: string,
   options?: BackupOptions,
 ): Promise<Backup> {
-  return writeBackup(system, folder, (_, draft) => saveEverything(system, store, draft), options)
+  const save = async (_: Sends, draft: string): Promise<Partial<Backup>> => {
+    const saved = await saveActors(system, store?.description, draft)
+    if (onBackup !== undefined) await addProgramFiles(draft, onBackup)
+    return saved
+  }
+  return writeBackup(system, folder, save, options)
 }
 
-async function saveEverything(
+/** Has `write` add the program's files to the folder, and syncs them. */
+async function addProgramFiles(folder: string, write: (folder: string) => unknown): Promise<void> {
+  makeDirectory(folder)
+  await write(folder)
+  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name)
+    if (entry.isDirectory()) syncDirectory(path)
+    else await open(path, 'r+').then(file => file.sync().finally(() => file.close()))
+  }
+  syncDirectory(folder)
+}
+
+async function saveActors(
   system: Sends,
   store: StoreDescription | undefined,
   folder: string,

@@ -52,7 +52,7 @@ import { World, type WorldOptions } from './world.ts'
 
 /**
  * The options of `simulate`. It also takes those of `createSystem`, except `resourceLimits`, `endWhileInspected`,
- * `allowExitOnIdle`, `exitListeners`, `correctClock`, `tracing`, `node`, `dataDir` and `store`.
+ * `allowExitOnIdle`, `exitListeners`, `correctClock`, `tracing`, `node`, `dataDir`, `store` and `onBackup`.
  */
 export interface SimulationOptions extends Omit<
   SystemOptions,
@@ -65,6 +65,7 @@ export interface SimulationOptions extends Omit<
   | 'node'
   | 'dataDir'
   | 'store'
+  | 'onBackup'
 > {
   /**
    * The longest virtual time that a message to another thread, or a pause of a thread, takes, in ms. Most take far
