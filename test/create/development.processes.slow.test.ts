@@ -79,12 +79,12 @@ test('the login, the cart and an order outlive a change of the code and a kill o
   const asAnn = (path: string): Promise<number> => statusOf(`${dev.url}/api/cart/${path}`, { headers: { cookie } })
   expect([await asAnn('contents'), await asAnn('bob/contents'), await asAnn('updateOrder')]).toEqual([200, 404, 404])
   await press(ann, 'Sign out')
+  await press(ann, 'I need an account')
   await submit(ann, 'Sign up', 'bob@example.com', PASSWORD)
   await expectText(ann, 'Nothing here yet')
   expect(await asAnn('contents')).toBe(401)
 
   await press(ann, 'Sign out')
-  await press(ann, 'I have an account')
   await submit(ann, 'Sign in', 'ann@example.com', 'not her password')
   await expectText(ann, 'Invalid email or password')
   await submit(ann, 'Sign in', 'ann@example.com', PASSWORD)

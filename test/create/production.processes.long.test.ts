@@ -11,6 +11,7 @@ import { usable } from '../harness/packed.ts'
 import { forkForTest, type TestProcess } from '../harness/processes.ts'
 import { node, run } from '../harness/run.ts'
 import { Project, TIMEOUT_MS } from './project.ts'
+import { describeShopPage } from './shop-page.ts'
 import { add, expectReady, expectText, PATIENTLY, press, signUp, statusOf } from './shopper.ts'
 
 const AUTH_SECRET: string = randomBytes(32).toString('hex')
@@ -87,7 +88,7 @@ test('the image serves the shop from a file, shows no dashboard, and ends in ord
   await expect(checkHealth()).rejects.toThrow('failed with 1')
 })
 
-test('each address has its own limit of logins, with a proxy and without', async () => {
+test('without a proxy, each address has its own limit of logins, whatever its headers claim', async () => {
   const { url } = await startContainer({})
   await expectReady(url)
   const logIn = (localAddress: string, more: object = {}): Promise<number | undefined> =>
@@ -101,8 +102,10 @@ test('each address has its own limit of logins, with a proxy and without', async
     })
   await expect.poll(() => logIn('127.0.0.2')).toBe(429)
   expect(await logIn('127.0.0.3')).toBe(401)
-  expect(await logIn('127.0.0.2', { 'x-forwarded-for': '203.0.113.7, 10.0.0.1' })).toBe(401)
+  expect(await logIn('127.0.0.2', { 'x-forwarded-for': '203.0.113.7, 10.0.0.1' })).toBe(429)
 })
+
+describeShopPage(image)
 
 test.skipIf(!hasPostgres)('nodes that start together share logins and carts, and outlive a kill', async () => {
   const database = await PostgresServer.start()

@@ -55,7 +55,7 @@ export class Project {
 }
 
 /** A free port below those that the system hands out, so that no other test gets it while the server restarts. */
-async function lastingPort(from: number): Promise<number> {
+export async function lastingPort(from: number): Promise<number> {
   for (let port = from + randomInt(4_000); ; port++) {
     const server = createServer().listen(port, '127.0.0.1')
     const isFree = await once(server, 'listening').then(

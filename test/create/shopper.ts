@@ -11,11 +11,17 @@ export async function expectReady(url: string): Promise<void> {
   await expect.poll(() => statusOf(`${url}/api/health.ready`), PATIENTLY).toBe(200)
 }
 
-export async function signUp(browser: Browser, url: string, email: string): Promise<Page> {
-  const context = await browser.newContext()
+/** Opens the page in a browser profile of its own, which accepts a self-signed certificate. */
+export async function openShop(browser: Browser, url: string): Promise<Page> {
+  const context = await browser.newContext({ ignoreHTTPSErrors: true })
   context.setDefaultTimeout(PATIENTLY.timeout)
   const page = await context.newPage()
   await page.goto(url)
+  return page
+}
+
+export async function signUp(browser: Browser, url: string, email: string): Promise<Page> {
+  const page = await openShop(browser, url)
   await submit(page, 'Sign up', email, PASSWORD)
   await expectText(page, 'Nothing here yet')
   return page

@@ -1,6 +1,7 @@
 // The login, by Better Auth. Users and sessions are in the database, so every node of a cluster knows them.
 import { mkdirSync } from 'node:fs'
-import { DatabaseSync } from 'node:sqlite'
+import { join } from 'node:path'
+import { backup, DatabaseSync } from 'node:sqlite'
 import { betterAuth, type BetterAuthOptions } from 'better-auth'
 import { getMigrations } from 'better-auth/db/migration'
 import { Pool } from 'pg'
@@ -19,6 +20,12 @@ const options = {
 
 await createTables()
 export const auth = betterAuth(options)
+
+/** Adds the users to a backup. Their ids are the keys of the carts, so a backup without them is useless. */
+export async function backUpUsers(folder: string): Promise<void> {
+  if (database instanceof Pool) throw new Error('The users are in PostgreSQL. Back up the whole database with pg_dump.')
+  await backup(database, join(folder, 'users.sqlite'))
+}
 
 function openSqlite(): DatabaseSync {
   mkdirSync('data', { recursive: true })

@@ -12,6 +12,7 @@ interface Cart {
 }
 
 const ProductId = z.enum(products.map(product => product.id))
+const Page = z.object({ before: z.int().positive().optional() })
 const EmptyCart = refusal('empty-cart', 'Your cart is empty.')
 
 export const cart = behavior(import.meta, {
@@ -37,10 +38,10 @@ export const cart = behavior(import.meta, {
       run.tell.start({ order, cart: ctx.self })
     },
     updateOrder: (ctx, order: Order) => rows<Order>(ctx, 'orders').set(order.id, order),
-    async orders(ctx) {
-      const latest = await rows<Order>(ctx, 'orders').list({ reverse: true, limit: 10 })
-      return latest.map(row => row.value)
-    },
+    orders: takes(Page, async (ctx, { before }) => {
+      const page = await rows<Order>(ctx, 'orders').list({ before, reverse: true, limit: 10 })
+      return page.map(row => row.value)
+    }),
   },
   options: { contents: { readonly: true }, orders: { readonly: true } },
 })

@@ -11,6 +11,7 @@ const settings = z
   .object({
     APP_URL: z.url({ protocol: /^https?$/, error: 'Set it to the address that users open: https://shop.example' }),
     PORT: z.coerce.number().default(3000),
+    PROXIES: z.coerce.number().int().min(0).default(0),
     AUTH_SECRET: secret.min(32),
     DASHBOARD_TOKEN: secret.min(16).optional(),
     DATABASE_URL: z.string().optional(),

@@ -6,16 +6,17 @@ import { persistent, postgres } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
-import { auth } from './auth.ts'
+import { auth, backUpUsers } from './auth.ts'
 import { cart } from './cart.ts'
 import { checkout } from './checkout.ts'
 import { env, isDevelopment } from './env.ts'
 import { identify, user } from './user.ts'
 
 // All processes with the same DATABASE_URL form a cluster. Without it, the state is in a file.
-const system = await createSystem(
-  env.DATABASE_URL ? { store: postgres(env.DATABASE_URL), node: 'auto' } : { dataDir: 'data' },
-)
+const system = await createSystem({
+  ...(env.DATABASE_URL ? { store: postgres(env.DATABASE_URL), node: 'auto' } : { dataDir: 'data' }),
+  onBackup: backUpUsers,
+})
 await system.spawn(sharded(checkout))
 const carts = await system.spawn(sharded(persistent(cart)))
 
@@ -25,8 +26,8 @@ const ownCart = door(carts, {
   reads: ['contents', 'orders'],
   calls: ['add', 'remove', 'placeOrder'],
 })
-// Live data checks its session again after feedLifetime, so a logout ends it on every node.
-export const api = gateway(system, { cart: ownCart }, { base: '/api', identify, feedLifetime: 15_000 })
+const feedLifetime = 15_000 // live data then checks its session again, so a logout ends it on every node
+export const api = gateway(system, { cart: ownCart }, { base: '/api', identify, feedLifetime, proxies: env.PROXIES })
 
 // Without a token, only this machine reaches the dashboard: npx troupe top
 await dashboard(system, {

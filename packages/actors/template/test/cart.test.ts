@@ -18,6 +18,6 @@ test.for([
     await expect(ann.ask.placeOrder()).rejects.toThrow('Your cart is empty.')
 
     await sim.sleep(60_000) // simulated time passes at once
-    expect(await ann.ask.orders()).toMatchObject([{ cents, status }])
+    expect(await ann.ask.orders({})).toMatchObject([{ cents, status }])
   })
 })

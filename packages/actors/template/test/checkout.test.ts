@@ -16,7 +16,7 @@ test('an order is charged once and shipped, wherever the server crashes', async 
     input: carts => ({ order, cart: carts.at('ann') }),
     observe: async carts => ({
       charges: new Set(charge.mock.calls.map(([, key]) => key)).size,
-      orders: await carts.at('ann').ask.orders(),
+      orders: await carts.at('ann').ask.orders({}),
     }),
   })
   expect(effects).toMatchObject({ charges: 1, orders: [{ status: 'shipped' }] })
