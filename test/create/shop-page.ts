@@ -30,17 +30,24 @@ export function describeShopPage(app: string): void {
     for (const setup of Object.keys(canRun) as Setup[])
       describe.runIf(canRun[setup])(`on ${setup}`, () => {
         const start = (): Promise<Deployment> => Deployment.start(app, setup)
-        test('an expired session leads to signing in', async () => await expireSessions(await start()))
-        test('a double click works once, and all orders can be seen', async () => await clickTwice(await start()))
-        test('each action reports an outage, in view on a phone', async () => await killServer(await start()))
-        if (setup === 'nginx with TLS')
-          test('cookies, WebSockets, origins and addresses pass the proxy', async () => await passProxy(await start()))
-        else test('users find their carts after a restore', async () => await restoreBackup(await start()))
+        test('an expired session leads to signing in', async () => await expectSignInAfterExpiry(await start()))
+        test('a double click works once, and all orders can be seen', async () =>
+          await expectSingleEffects(await start()))
+        test('each action reports an outage, in view on a phone', async () => await expectOutageReports(await start()))
+        const hasProxy = setup === 'nginx with TLS'
+        test.runIf(hasProxy)(
+          'cookies, WebSockets, origins and addresses pass the proxy',
+          async () => await expectWorkingProxy(await start()),
+        )
+        test.runIf(!hasProxy)(
+          'users find their carts after a restore',
+          async () => await expectCartsAfterRestore(await start()),
+        )
       })
   })
 }
 
-async function expireSessions(shop: Deployment): Promise<void> {
+async function expectSignInAfterExpiry(shop: Deployment): Promise<void> {
   const page = await signUp(browser, shop.url, ANN)
   await add(page, 'House Espresso')
   const texts = await recordTexts(page)
@@ -67,7 +74,7 @@ async function expireSessions(shop: Deployment): Promise<void> {
   expect(await page.getByRole('alert').count()).toBe(0)
 }
 
-async function clickTwice(shop: Deployment): Promise<void> {
+async function expectSingleEffects(shop: Deployment): Promise<void> {
   const page = await openShop(browser, shop.url)
   const texts = await recordTexts(page)
   const posts: string[] = []
@@ -127,7 +134,7 @@ async function clickTwice(shop: Deployment): Promise<void> {
   expect(texts.filter(text => /did not answer|is empty|already exists/.test(text))).toEqual([])
 }
 
-async function killServer(shop: Deployment): Promise<void> {
+async function expectOutageReports(shop: Deployment): Promise<void> {
   const first = await signUp(browser, shop.url, ANN)
   await first.setViewportSize(PHONE)
   for (const product of ['House Espresso', 'Rare Geisha']) {
@@ -186,7 +193,7 @@ async function killServer(shop: Deployment): Promise<void> {
   expect(texts.filter(text => text.includes('signed out'))).toEqual([])
 }
 
-async function restoreBackup(shop: Deployment): Promise<void> {
+async function expectCartsAfterRestore(shop: Deployment): Promise<void> {
   const ann = await signUp(browser, shop.url, ANN)
   await add(ann, 'House Espresso')
   const bob = await signUp(browser, shop.url, 'bob@example.com')
@@ -221,7 +228,7 @@ async function restoreBackup(shop: Deployment): Promise<void> {
   }
 }
 
-async function passProxy(shop: Deployment): Promise<void> {
+async function expectWorkingProxy(shop: Deployment): Promise<void> {
   const page = await signUp(browser, shop.url, ANN)
   expect(await page.context().cookies()).toMatchObject([{ secure: true, httpOnly: true }])
   const frames: string[] = []

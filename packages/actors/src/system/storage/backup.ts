@@ -37,9 +37,18 @@ async function addProgramFiles(folder: string, write: (folder: string) => unknow
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name)
     if (entry.isDirectory()) syncDirectory(path)
-    else await open(path, 'r+').then(file => file.sync().finally(() => file.close()))
+    else await syncFile(path)
   }
   syncDirectory(folder)
+}
+
+async function syncFile(path: string): Promise<void> {
+  const file = await open(path, 'r+')
+  try {
+    await file.sync()
+  } finally {
+    await file.close()
+  }
 }
 
 async function saveActors(
