@@ -48,7 +48,17 @@ function readStrictly(bytes: Uint8Array): unknown {
   return decodeTree(value, Infinity)
 }
 
-const names = fc.constantFrom('constructor', 'toJSON', '__proto__', 'hasOwnProperty', 'length', '$date', '$$x', '7')
+const names = fc.constantFrom(
+  'constructor',
+  'toJSON',
+  '__proto__',
+  'hasOwnProperty',
+  'length',
+  '$date',
+  '$$x',
+  '7',
+  '\ufeffé'.repeat(40),
+)
 const text = fc.oneof(names, fc.string({ unit: 'binary', maxLength: 80, size: 'max' }))
 const { value: values } = fc.letrec<{ value: unknown }>(self => ({
   value: fc.oneof(
@@ -80,4 +90,16 @@ test('a map may have more than 65,535 keys', () => {
 
 test('half a surrogate pair, which UTF-8 lacks, becomes U+FFFD in keys and in values', () => {
   expect(readStrictly(toMsgpack({ 'a\ud83d': ['\ude00b'] }))).toEqual({ 'a\ufffd': ['\ufffdb'] })
+})
+
+test.each([
+  ['ddffffffff', 'incomplete'],
+  ['92cb00', 'incomplete'],
+  [`${'91'.repeat(101)}00`, 'too deep'],
+  ['c1', 'invalid byte'],
+  ['d47200', 'extension'],
+  ['819000', 'key'],
+  ['0000', 'extra bytes'],
+])('the bytes %s are refused: %s', (hex, why) => {
+  expect(() => fromMsgpack(Buffer.from(hex, 'hex'))).toThrow(why)
 })

@@ -4,7 +4,8 @@
 // Invariants:
 // - A value that can be JSON can be msgpack. Only half a surrogate pair, which UTF-8 lacks, changes: to U+FFFD.
 // - The only accepted extension type is the timestamp.
-// - Nesting and lengths are validated before decoding, because the decoder has no limits.
+// - msgpackr decodes only numbers and timestamps. It has no limits on nesting and lengths, renames the key `__proto__`,
+//   and drops a leading U+FEFF from long strings.
 // - Two messages share no state.
 import { Packr, Unpackr } from 'msgpackr/pack'
 import { decodeTree, typeOf } from '../client/tags.ts'
@@ -14,7 +15,7 @@ import { FOR_CALLERS, treeOf } from './values.ts'
 const TIMESTAMP = -1
 // no records and no reference graphs: each message is self-contained
 const packr = new Packr({ useRecords: false, structuredClone: false, useTimestamp32: false })
-const unpackr = new Unpackr({ useRecords: false, structuredClone: false, int64AsType: 'auto', mapsAsObjects: false })
+const unpackr = new Unpackr({ useRecords: false, structuredClone: false, int64AsType: 'auto' })
 const MSGPACK: Encoding = {
   ...FOR_CALLERS,
   isNative: value =>
@@ -29,8 +30,7 @@ export function toMsgpack(value: unknown): Uint8Array {
 }
 /** Decodes a value. Throws if the bytes are not valid msgpack, or use a feature that is not accepted. */
 export function fromMsgpack(bytes: Uint8Array): unknown {
-  validate(bytes)
-  return decodeTree(withRecords(unpackr.unpack(bytes)), Infinity)
+  return decodeTree(treeIn(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)), Infinity)
 }
 
 /**
@@ -45,20 +45,21 @@ function forPackr(tree: unknown): unknown {
   if (typeOf(tree) !== 'Object') return tree
   return new Map(Object.entries(tree as object).map(([key, item]) => [key.toWellFormed(), forPackr(item)]))
 }
-/** Turns decoded Maps into objects. msgpackr's own objects would rename the key `__proto__`. */
-function withRecords(tree: unknown): unknown {
-  if (Array.isArray(tree)) return tree.map(withRecords)
-  if (!(tree instanceof Map)) return tree
-  const nameOf = (key: unknown): string => (Object(key) === key ? refuse('a key that is no text') : String(key))
-  return Object.fromEntries(Array.from(tree, ([key, item]) => [nameOf(key), withRecords(item)]))
-}
 
 /** The variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */
-const SIZES: Readonly<Record<number, readonly [kind: 'bytes' | 'ext' | 'list' | 'map', lengthBytes: number]>> = {
-  ...{ 0xc4: ['bytes', 1], 0xc5: ['bytes', 2], 0xc6: ['bytes', 4], 0xd9: ['bytes', 1], 0xda: ['bytes', 2] },
-  ...{ 0xdb: ['bytes', 4], 0xc7: ['ext', 1], 0xc8: ['ext', 2], 0xc9: ['ext', 4], 0xdc: ['list', 2], 0xdd: ['list', 4] },
-  ...{ 0xde: ['map', 2], 0xdf: ['map', 4] },
-}
+const SIZES: Readonly<Record<number, readonly [kind: 'bytes' | 'text' | 'ext' | 'list' | 'map', lengthBytes: number]>> =
+  {
+    ...{ 0xc4: ['bytes', 1], 0xc5: ['bytes', 2], 0xc6: ['bytes', 4], 0xd9: ['text', 1], 0xda: ['text', 2] },
+    ...{
+      0xdb: ['text', 4],
+      0xc7: ['ext', 1],
+      0xc8: ['ext', 2],
+      0xc9: ['ext', 4],
+      0xdc: ['list', 2],
+      0xdd: ['list', 4],
+    },
+    ...{ 0xde: ['map', 2], 0xdf: ['map', 4] },
+  }
 const FIXED_SIZES: Readonly<Record<number, number>> = {
   ...{
     0xc0: 0,
@@ -78,49 +79,41 @@ const FIXED_SIZES: Readonly<Record<number, number>> = {
 }
 
 /** Throws unless the bytes are exactly one value, nested at most MAX_DEPTH levels deep. */
-function validate(bytes: Uint8Array): void {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const need = (end: number): number => {
-    if (end > bytes.length) throw new RangeError('it is incomplete')
-    return end
-  }
-  /** The number of items still to read, for each level of nesting. */
-  const remaining = [1]
+function treeIn(bytes: Buffer): unknown {
   let at = 0
-  while (remaining.length > 0) {
-    if (remaining.at(-1) === 0) {
-      remaining.pop()
-      continue
-    }
-    remaining[remaining.length - 1]!--
-    need(at + 1)
-    const first = bytes[at++]!
-    let items = -1
-    if (first < 0x80 || first >= 0xe0) continue
-    if (first < 0x90) items = (first & 15) * 2
-    else if (first < 0xa0) items = first & 15
-    else if (first < 0xc0) at += first & 31
-    else if (FIXED_SIZES[first] !== undefined) at += FIXED_SIZES[first]
-    else if (first >= 0xd4 && first <= 0xd8) at = skipTimestamp(view, need(at + 1) - 1, 2 ** (first - 0xd4))
-    else {
-      const [kind, width] = SIZES[first] ?? refuse('an invalid byte')
-      need(at + width)
-      const length = width === 1 ? view.getUint8(at) : width === 2 ? view.getUint16(at) : view.getUint32(at)
-      at += width
-      if (kind === 'bytes') at += length
-      else if (kind === 'ext') at = skipTimestamp(view, need(at + 1) - 1, length)
-      else items = kind === 'map' ? length * 2 : length
-    }
-    need(at + Math.max(0, items)) // each item takes at least one byte
-    if (items >= 0) remaining.push(items)
-    if (remaining.length > MAX_DEPTH + 1) throw new RangeError('it is nested too deep')
+  /** Skips `length` bytes, and returns where they begin. */
+  const take = (length: number): number => {
+    if ((at += length) > bytes.length) throw new RangeError('it is incomplete')
+    return at - length
   }
-  if (at !== bytes.length) refuse('extra bytes at its end')
+  const headOf = (first: number): [kind: string, length: number] => {
+    if (first < 0xc0) return first < 0xa0 ? [first < 0x90 ? 'map' : 'list', first & 15] : ['text', first & 31]
+    if (first >= 0xd4 && first <= 0xd8) return ['ext', 2 ** (first - 0xd4)]
+    if (FIXED_SIZES[first] !== undefined) return ['fixed', FIXED_SIZES[first]]
+    const [kind, width] = SIZES[first] ?? refuse('an invalid byte')
+    return [kind, bytes.readUIntBE(take(width), width)]
+  }
+  const read = (depth: number): unknown => {
+    const start = take(1)
+    const first = bytes[start]!
+    if (first < 0x80 || first >= 0xe0) return bytes.readInt8(start)
+    const [kind, length] = headOf(first)
+    if (kind === 'ext' && bytes.readInt8(take(1)) !== TIMESTAMP) refuse('an extension other than a timestamp')
+    const content = take(length) // each item of a list or a map takes at least one byte, too
+    if (kind === 'text') return bytes.toString('utf8', content, at)
+    if (kind === 'bytes') return bytes.subarray(content, at)
+    if (kind === 'ext' || kind === 'fixed') return unpackr.unpack(bytes, { start, end: at })
+    if (depth === MAX_DEPTH) throw new RangeError('it is nested too deep')
+    at = content
+    const items: unknown[] = []
+    while (items.length < length)
+      items.push(kind === 'list' ? read(depth + 1) : [nameOf(read(depth + 1)), read(depth + 1)])
+    return kind === 'list' ? items : Object.fromEntries(items as [string, unknown][])
+  }
+  const tree = read(0)
+  return at === bytes.length ? tree : refuse('extra bytes at its end')
 }
-function skipTimestamp(view: DataView, at: number, length: number): number {
-  if (view.getInt8(at) !== TIMESTAMP) refuse('an extension other than a timestamp')
-  return at + 1 + length
-}
+const nameOf = (key: unknown): string => (Object(key) === key ? refuse('a key that is no text') : String(key))
 function refuse(what: string): never {
   throw new TypeError(`it has ${what}`)
 }

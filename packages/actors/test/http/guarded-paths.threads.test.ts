@@ -469,3 +469,18 @@ describe('the copy of a request', () => {
     expect(seen).toEqual(['GET /all.feeds', 'GET /notes/a@b/read', 'GET /notes/x/read'])
   })
 })
+
+test('a key in the query shows in the path that identify gets, or is redirected there if nothing can check it', async () => {
+  const paths: string[] = []
+  const { api } = await createApi({ base: '/api', identify: ({ url }) => void paths.push(new URL(url).pathname) })
+  for (const key of ['a/../b', '..']) expect(await client(api).notes.at(key).ask.read()).toBe(`key ${key}`)
+  expect(paths).toEqual(['/api/notes/a%2F..%2Fb/read', '/api/notes/@../read'])
+
+  for (const key of ['ann', '']) {
+    const url = `http://localhost/api/notes/read?troupe-key=${key}`
+    const next = new URL((await api.fetch(new Request(url))).headers.get('location')!, url)
+    expect(next.pathname).toBe(`/api/notes/${key || '@'}/read`)
+    expect(await (await api.fetch(new Request(next))).json()).toBe(`key ${key}`)
+  }
+  expect((await api.fetch(new Request('http://localhost/api/notes//read'))).status).toBe(404)
+})
