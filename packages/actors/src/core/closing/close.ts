@@ -210,11 +210,8 @@ export class Close {
     }
     const first = await look(threads)
     if (first.includes(undefined) || (await look([])).some((mark, at) => mark !== first[at])) return false
-    if (this.#ending.threads().some(thread => !threads.includes(thread))) return false
-    // From the stage `jobs` on, no timer can start one. One that has just started counts in `hasHooks`.
-    const jobs = { stage: 'jobs', until: this.#core.platform.now() } as const
-    if (this.#ending.finishesJobs) for (const thread of threads) this.#send(thread, jobs).catch(() => {})
-    return true
+    // A job that a timer starts from now on counts in `hasHooks`, and is cut and reported.
+    return this.#ending.threads().every(thread => threads.includes(thread))
   }
   /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */
   async #handleEarlier(limits: MessageLimits): Promise<boolean> {
