@@ -96,7 +96,7 @@ describe.each(['plain', 'persistent'])('a %s singleton with a timer', kind => {
     name: `${kind} job`,
     state: (process: string) => ({ process }),
     started: ctx => void ctx.every(100, 'tick'),
-    handlers: { tick: ctx => void ticks.add(ctx.state.process) },
+    handlers: { tick: ctx => void ticks.add(ctx.state.process), ping: () => 'pong' },
   })
   async function start(processes: Processes, init: string): Promise<Simulation> {
     const system = processes.start(1)
@@ -128,6 +128,21 @@ describe.each(['plain', 'persistent'])('a %s singleton with a timer', kind => {
       expect(await runnersAfter(processes, 2_500)).toEqual(['b'])
       processes.kill(second)
       expect(await runnersAfter(processes, 15_000)).toEqual(['c'])
+    }))
+
+  test('is not started by calls in a second process, which wait until the first has ended', () =>
+    withProcesses(async processes => {
+      const first = await start(processes, 'a')
+      await processes.sleep(1_000)
+      const logs: string[] = []
+      const second = processes.start(1).on('log', ({ text }) => void logs.push(text))
+      const ref = await second.spawn(singleton(kind === 'plain' ? job : persistent(job), { init: 'b' }))
+      await expect(ref.ask.ping()).rejects.toMatchObject({ code: 'expired' })
+      const reply = ref.with({ deadline: 60_000 }).ask.ping()
+      expect(await runnersAfter(processes, 5_000)).toEqual(['a'])
+      expect(logs.filter(text => text.includes('runs in another process'))).toHaveLength(1)
+      await first.close()
+      expect([await reply, await runnersAfter(processes, 0)]).toEqual(['pong', ['b']])
     }))
 
   test('stops in a process that was taken for dead', () =>

@@ -123,4 +123,4 @@ export {
 } from './hosting/routing/routing.ts'
 export { targetOf } from './hosting/routing/targets.ts'
 export { copyValue, isEqualValue } from './hosting/values.ts'
-export { singletonStanding } from './hosting/singleton-standing.ts'
+export { needsSingletonLock, singletonStanding } from './hosting/singleton-standing.ts'

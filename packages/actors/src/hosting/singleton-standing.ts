@@ -1,6 +1,8 @@
 // Asks the store whether this process is the one to start a singleton, among those that share the store without a cluster.
 //
 // Invariant: it creates no store in a `dataDir`, and keeps its caller waiting only briefly.
+import type { AnyBehavior } from '../api/behavior.ts'
+import { type BehaviorValue, persistence } from '../core/behaviors/definition.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { exists } from '../disk/copied-files.ts'
 import type { SingletonStanding } from '../store/singleton-locks.ts'
@@ -17,4 +19,11 @@ export function singletonStanding(by: Sends, name: string): Promise<SingletonSta
   // The store's health reports a failure.
   const answer = store.call('singleton', [name]).catch(() => undefined) as Promise<SingletonStanding | undefined>
   return withTimeout(core, ANSWER_TIMEOUT_MS, answer)
+}
+
+/** True if even a call must not start the singleton without the lock. Stored state alone is safe under its key's lock. */
+export function needsSingletonLock(by: Sends, behavior: AnyBehavior, name: string): boolean {
+  const host = (behavior as unknown as BehaviorValue)[persistence]
+  if (host !== undefined && host.usersBehavior()?.started === undefined) return false
+  return singletonStanding(by, name) !== undefined
 }

@@ -38,6 +38,7 @@ import { carriedKeys, chooseDrainTarget, closing, FLUSH, handOver, isEnding, isW
 import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from '@troupe/actors/internal'
 import { singletonStanding, sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
 import { ACTOR_ENDS, type FetchOutcome, RETURNED } from '@troupe/actors/internal'
+import { needsSingletonLock } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
@@ -55,7 +56,7 @@ import { type KeptState, restoreKeys, savedKeys, type ShardKeys, startSaving } f
 import { lacksRoom, offerForEviction } from './keys/overload.ts'
 import { forgetHostedKeys, registerHostedKeys } from './keys/reopen-keys.ts'
 import { isRepeat } from './keys/seen-tells.ts'
-import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
+import { isPublished, noteLock, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
 
 /** A shard's location and load, as reported to its coordinator. Sent between nodes: the field names are fixed. */
@@ -214,6 +215,8 @@ async function start(
   if (isHosted(inner)) registerHostedKeys(ctx, settings.group)
   offerForEviction(ctx, inner, settings)
   if (why !== 'spawned') keyGate(ctx, settings.group).putBackAll() // the records that held them may be gone
+  if (settings.isSingleton && needsSingletonLock(ctx, inner, settings.group)) ctx.state.lacksLock = true
+  else delete ctx.state.lacksLock
   if (why === 'moved') {
     unpipe(ctx)
     return ctx.self.tell.gather()
@@ -341,8 +344,9 @@ function sweep(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): void | Pr
 async function startSingleton(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { live } = ctx.state
   const asked = singletonStanding(ctx, settings.group)
-  if (asked === undefined && live.has(SINGLETON_KEY)) return pauseSweeps(ctx)
   const standing = asked === undefined ? 'first' : await asked
+  if (ctx.state.lacksLock !== undefined) noteLock(ctx, settings.group, standing === 'first')
+  if (asked === undefined && live.has(SINGLETON_KEY)) return pauseSweeps(ctx)
   // the shard's watch reports the end of the actor
   if (standing === 'lost')
     live
@@ -510,6 +514,10 @@ function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings
 function receiverFor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): UntypedRef | undefined {
   if (keyGate(ctx, settings.group).trySpill(ctx, key)) return undefined
   let actor = ctx.state.live.get(key)
+  if (actor === undefined && ctx.state.lacksLock === true) {
+    keyGate(ctx, settings.group).hold(ctx, key)
+    return undefined
+  }
   if (actor === undefined && lacksRoom(ctx, settings, key)) return undefined
   actor ??= spawnActor(ctx, inner, settings, key)
   // the actor may have stayed behind on a node that is now lost: hold messages until its termination notice

@@ -95,7 +95,9 @@ export class Sweeper {
   async #wake({ group, key }: ActorKey, now: number): Promise<void> {
     const open = this.#openWakes
     const [retries, task] = [retryLogOf(this.#core), `wake a key of '${group}' for its stored messages`]
-    open.set(group, (open.get(group) ?? 0) + 1)
+    // A singleton may be waiting for another process to end. Its messages are then left to that one's sweeps.
+    const weight = key === '' && this.isShared() ? MAX_OPEN_WAKES : 1
+    open.set(group, (open.get(group) ?? 0) + weight)
     try {
       await this.#groups.get(group)!.at(key).with({ deadline: WAKE_DEADLINE_MS }).askUnknown(WAKE, [now])
       retries.succeeded(task, key)
@@ -103,6 +105,6 @@ export class Sweeper {
       // A later sweep returns the key again. One that fails to start reports its fault itself.
       if (!(error instanceof ActorStopped)) retries.failed(task, error, key)
     }
-    open.set(group, open.get(group)! - 1)
+    open.set(group, open.get(group)! - weight)
   }
 }
