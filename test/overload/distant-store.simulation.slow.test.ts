@@ -48,6 +48,25 @@ test.each<[string, nearCalls: number, roundTripsMs: number[]]>([
   ),
 )
 
+test.each([0, 1, 2, 3])(
+  'forty calls a second are all answered by a near database that becomes distant, and stalls (%i)',
+  offset =>
+    simulate(
+      1,
+      async sim => {
+        const tallies = await sim.on('storeChanged', () => {}).spawn(sharded(persistent(tally)))
+        const roundTripsMs = [300, 1_500, 300, 620, 300, 300, 900, 300, 300, 300, 310, 600, 300]
+        const outcomes: Promise<unknown>[] = []
+        let batches = offset
+        delayBatches(sim, () => (outcomes.length <= 40 ? 2 : roundTripsMs[batches++ % roundTripsMs.length]!))
+        for (; outcomes.length < 500; await sim.sleep(25))
+          outcomes.push(tallies.at(`${outcomes.length}`).ask.work().catch(String))
+        expect((await Promise.all(outcomes)).filter(outcome => outcome !== undefined).length).toBe(0)
+      },
+      OPTIONS,
+    ),
+)
+
 test('bursts between calms are answered in time by a database whose round trips vary from 125 to 500 ms', () =>
   simulate(
     1,

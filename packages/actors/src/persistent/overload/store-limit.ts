@@ -14,9 +14,9 @@ export const QUEUE_MS = 200
 const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
-/** A store that has never been faster is distant, and keeps FIRST_LIMIT. */
+/** A store that has never been faster is distant. Each distant store keeps FIRST_LIMIT. */
 const DISTANT_MS = 100
-/** Any other has become distant if a single operation takes this long. The queue of another thread explains less. */
+/** Any other has become distant if it takes this long whatever the load. The queue of another thread explains less. */
 const BECAME_DISTANT_MS = 275
 /** For how many batches a quick one counts, and how many times its load it can vouch for. */
 const RECENT_BATCHES = 8
@@ -31,7 +31,7 @@ export class StoreLimit {
   #load = 0
   #addedMs = 0
   #previous = { load: 0, ms: 0 }
-  /** The time of the latest single operation, or of a quicker batch since. */
+  /** The time of the latest batch that its load has not slowed down, or of a quicker one since. */
   #distanceMs = Infinity
   /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
   readonly #provenLoads: number[] = []
@@ -57,7 +57,7 @@ export class StoreLimit {
     const isFlat = load >= 2 * previous.load && Math.abs(ms - previous.ms) <= WEIGHT * ms
     if (ms < this.#roundTripMs || load === 1 || isFlat) this.#roundTripMs = ms
     this.#shortestMs = Math.min(this.#shortestMs, ms)
-    this.#distanceMs = load === 1 ? ms : Math.min(this.#distanceMs, ms)
+    this.#distanceMs = load === 1 || isFlat ? ms : Math.min(this.#distanceMs, ms)
     const isDistant = this.#shortestMs >= DISTANT_MS || this.#distanceMs >= BECAME_DISTANT_MS
     this.#safeLoad = isDistant ? this.#safeLoadAfter(load, longestMs) : 0
     this.#load += WEIGHT * (load - this.#load)
@@ -68,7 +68,7 @@ export class StoreLimit {
   #safeLoadAfter(load: number, longestMs: number): number {
     const proven = load * Math.min(MAX_PROVEN_FACTOR, QUEUE_MS / (longestMs - this.#distanceMs))
     if (this.#provenLoads.push(proven) > RECENT_BATCHES) this.#provenLoads.shift()
-    return Math.max(this.#shortestMs < DISTANT_MS ? 0 : FIRST_LIMIT, ...this.#provenLoads)
+    return Math.max(FIRST_LIMIT, ...this.#provenLoads)
   }
   /** Work has waited for `ms` while the store had none, so it needs less of the store than was measured. */
   noteIdle(ms: number): void {
