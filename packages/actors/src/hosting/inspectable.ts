@@ -48,6 +48,8 @@ export interface Inspection<State, Options = undefined> {
   locks?(actor: InspectedActor<State, Options>, search: string, limit: number): InspectedLocks
   /** Reports the readers of durable events that an actor feeds. */
   readers?(actor: InspectedActor<State, Options>): Promise<readonly InspectedReader[]>
+  /** Gives up the retries of the event that holds up a reader. */
+  setAside?(actor: InspectedActor<State, Options>, reader: string, number: string): void
   /** Takes a lock from the holder with `token`, or from all holders. Resolves with how many have lost it. */
   breakLock?(actor: InspectedActor<State, Options>, lock: string, token: bigint | undefined): Promise<number>
   replaceReplica?(actor: InspectedActor<State, Options>, from: string, to: string): Promise<void>
@@ -100,6 +102,8 @@ export interface InspectedReader {
   readonly event: string
   readonly lag: number | null
   readonly error: string | null
+  /** The event that is being retried, as `setAside` takes it. */
+  readonly failing?: { readonly reader: string; readonly number: string }
 }
 
 export const inspectionOf = (protocol: Protocol): Inspection<unknown, unknown> | undefined =>

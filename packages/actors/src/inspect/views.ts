@@ -584,6 +584,8 @@ export interface ReadersView extends View {
 }
 /** A reader of durable events. */
 export interface ReaderRow {
+  /** The event that is being retried. `discard` takes `reader` as its group, an empty key, and `number` as its name. */
+  readonly failing?: { readonly reader: string; readonly number: string }
   readonly reader: string
   readonly event: string
   readonly node: string

@@ -142,6 +142,10 @@ class ThreadEventStore {
     return Promise.all(Array.from(this.#feeders.values(), feeder => feeder.report()))
   }
 
+  setAside(reader: string, number: string): void {
+    for (const feeder of this.#feeders.values()) feeder.setAside(reader, number)
+  }
+
   /** Stops delivering events to the subscribing actor `id`, which has terminated. */
   ended(id: string): void {
     for (const [key, feeder] of this.#feeders) if (key.endsWith(` ${id}`)) feeder.end()
@@ -263,7 +267,10 @@ declareTraits<Stores['state']>(store, {
   label: 'durable event store',
   internal: true,
   userKey: () => undefined,
-  inspection: { readers: async ({ state }) => (await state.way?.readers()) ?? [] },
+  inspection: {
+    readers: async ({ state }) => (await state.way?.readers()) ?? [],
+    setAside: ({ state }, reader, number) => state.way?.setAside(reader, number),
+  },
 })
 
 /**

@@ -121,6 +121,8 @@ export class Feeder {
   #previousGeneration = 0
   #failing = ''
   #tries = 0
+  /** Set while an event is retried. An operator aborts it to have the event set aside. */
+  #retrying: AbortController | undefined = undefined
   /** Why the last attempt to read or handle an event has failed, until one succeeds. */
   #obstacle: string | null = null
 
@@ -154,12 +156,18 @@ export class Feeder {
     const [event, { from }] = [this.#event, this.#request]
     const last = this.#open().then(async streams => (await streams.source(this.#stream)).last)
     const known = await within(REPORT_TIMEOUT_MS, last).catch(() => undefined)
+    const reader = displayActor(this.#reader.id)
     return {
-      reader: `${displayActor(this.#reader.id)}, ${handlerOf(this.#request)}`,
+      reader: `${reader}, ${handlerOf(this.#request)}`,
       event: from === undefined ? event : `${event}@${from}`,
       lag: known === undefined ? null : Math.max(0, known - this.#position[0]),
       error: this.#obstacle,
+      ...(this.#retrying !== undefined && { failing: { reader, number: this.#failing } }),
     }
+  }
+  /** Gives up the retries of an event, if that is the one which holds up the reader with this label. */
+  setAside(reader: string, number: string): void {
+    if (reader === displayActor(this.#reader.id) && number === this.#failing) this.#retrying?.abort()
   }
 
   /** Delivers the stream's events to the subscribing actor until it stops or this task is replaced. Never rejects. */
@@ -210,6 +218,7 @@ export class Feeder {
       if (hasMoved) this.#retries.succeeded()
       this.#obstacle = failed === undefined ? null : `event ${failed.number}: ${failed.error}`
       this.#position = at
+      if (failed?.number !== this.#failing) this.#retrying = undefined
       unhandledNumber = undefined
       messages.splice(0, progress.messages)
       if (failed !== undefined)
@@ -238,8 +247,9 @@ export class Feeder {
     if (!isFinal && !wasOmitted) {
       const text = `${reader.id}.${handler} has failed on event ${number}, which is tried again and holds up later ones`
       this.#failures.report(`${text}: ${failed.error}`, performance.now())
-      await sleep(backoffMs(RETRY_DELAY_MS, this.#tries - 1, MAX_RETRY_DELAY_MS), undefined, { ref: false })
-      return undefined
+      const { signal } = (this.#retrying ??= new AbortController())
+      const delayMs = backoffMs(RETRY_DELAY_MS, this.#tries - 1, MAX_RETRY_DELAY_MS)
+      if (await sleep(delayMs, true, { ref: false, signal }).catch(() => false)) return undefined
     }
     const error = wasOmitted ? message.reason : failed.error
     const record: UnhandledRecordWire = { ...failed, error, reader, handler, from, time: Date.now() }

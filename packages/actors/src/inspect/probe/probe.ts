@@ -203,6 +203,10 @@ export class ProbeQuestions {
   locks({ search, limit }: { search: string; limit: number }): Promise<LockServerWire[]> {
     return this.#report(`locks ${limit} ${search}`, cells => locksOn(this.#by, cells, search, limit))
   }
+  async setAside({ reader, number }: NonNullable<InspectedReader['failing']>): Promise<void> {
+    const all = contributors(this.#by, (await this.#scan()).inspectable, 'setAside')
+    for (const { hooks, actor } of all) hooks.setAside(actor, reader, number)
+  }
   async readers(): Promise<InspectedReader[]> {
     const all = contributors(this.#by, (await this.#scan()).inspectable, 'readers')
     return (await Promise.all(Array.from(all, ({ hooks, actor }) => hooks.readers(actor)))).flat()

@@ -253,9 +253,10 @@ function ofMessage({ group, key, name, kind, handler, tries, error: why }: Messa
   return warning('failing-message', text, { kind: 'message', group, key, name }, kind === 'tell' ? advice : null)
 }
 
-function ofReader({ reader, event, lag, error: why }: ReaderRow): Problem | undefined {
+function ofReader({ reader, event, lag, error: why, failing }: ReaderRow): Problem | undefined {
   const [name, subject] = [`The reader ${shown(reader)} of ${event}`, { kind: 'reader', reader } as const]
-  if (why !== null) return warning('lagging-reader', `${name} is held up: ${shown(why)}`, subject)
+  const advice = failing && `To set it aside, run: troupe discard --key= '${shown(failing.reader)}' ${failing.number}`
+  if (why !== null) return warning('lagging-reader', `${name} is held up: ${shown(why)}`, subject, advice ?? null)
   return (lag ?? 0) > MAX_READER_LAG ? warning('lagging-reader', `${name} is ${lag} behind`, subject) : undefined
 }
 
