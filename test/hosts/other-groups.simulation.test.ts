@@ -51,8 +51,6 @@ test('a tell to the other group is stored with the turn', () =>
   simulate(1, async sim => {
     const accounts = await sim.spawn(sharded(persistent(checking), { shards }))
     await sim.spawn(sharded(persistent(savings), { shards }))
-    sim.on('fault', () => {})
-    await expect(accounts.at('ann').ask.planWithoutAmount()).rejects.toThrow('in place of an argument')
     await accounts.at('ann').ask.plan()
     await sim.store.crashAt(1, 'after')
     const next = sim.restart()

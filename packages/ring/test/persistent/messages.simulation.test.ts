@@ -191,17 +191,15 @@ describe('reminders', () => {
     await simulate(1, month, { steps: 10_000 })
   })
 
-  test('one for an unknown handler, with too few arguments, or after forget, is refused', () =>
+  test('one for an unknown handler, or after forget, is refused', () =>
     run(
       script({
         ...handlers,
-        short: ctx => remind(ctx, 'ring', { in: 1 }),
         typo: ctx => remind(ctx, 'rnig', { in: 1 }),
         late: ctx => (forget(ctx), remind(ctx, 'add', { in: 1 })),
       }),
       async ({ a }) => {
         await expect(a.ask.typo()).rejects.toThrow("remind: there is no handler 'rnig'")
-        await expect(a.ask.short()).rejects.toThrow("'ring' would get the Reminder in place of an argument")
         await expect(a.ask.late()).rejects.toThrow('forget deletes all that this turn writes')
       },
     ))

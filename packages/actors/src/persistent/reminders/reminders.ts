@@ -9,10 +9,8 @@ import { describeValue, InvalidCall } from '../../core/errors.ts'
 import type { MessageChange } from '../../store/contract.ts'
 import { checkName } from '../../store/names.ts'
 import { encode, type RefHooks } from '../../store/values.ts'
-import type { Activation } from '../activation.ts'
 import { activationOf } from '../key-data.ts'
 import type { CallBody } from '../messages/message-body.ts'
-import { innermostOf } from '../state/stored-state.ts'
 import { firstTime, type When } from './schedule.ts'
 import { unlessOver } from './stored-reminder.ts'
 
@@ -55,20 +53,11 @@ export function remind(context: unknown, then: string, when: ReminderOptions, ..
   // A reminder may outlive its handler, so any name can be cancelled.
   if (!isCancellation(when)) {
     activation.data.refuseIfForgetting('remind')
-    checkCall(activation, then, args)
+    if (activation.handlerNamed(then) === undefined)
+      throw new InvalidCall(`${activation.id}: remind: there is no handler '${then}'`, { actor: activation.id })
   }
   const change = reminderChange(then, when, args, ctx.now(), activation.refs)
   changes.changeMessage(activation.startReminders?.adapt(change, when !== null && 'in' in when) ?? unlessOver(change))
-}
-
-function checkCall(activation: Activation, method: string, args: readonly unknown[]): void {
-  const invalid = (why: string): InvalidCall =>
-    new InvalidCall(`${activation.id}: remind: ${why}`, { actor: activation.id })
-  if (activation.handlerNamed(method) === undefined) throw invalid(`there is no handler '${method}'`)
-  // The first parameter is the context, and the last one may be the Reminder.
-  const needed = (innermostOf(activation.behavior).behavior.handlers[method]?.length ?? 0) - 2
-  if (args.length < needed)
-    throw invalid(`'${method}' would get the Reminder in place of an argument; pass each one, if only as undefined`)
 }
 
 /** Returns the change that sets or ends a reminder. Throws InvalidCall or NotStorable. */

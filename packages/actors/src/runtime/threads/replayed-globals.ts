@@ -94,17 +94,12 @@ function install(): void {
   if (replaceUuid(nodeCrypto())) updateNamedImports()
 }
 
-function endReaction(): void {
-  if (--reactions === 0 && !mayKeepGetter()) restoreDate?.()
-}
-
 /**
- * The mocks of `node:test` fail on a getter. Removing it after each reaction is right for all programs, but slow: each
- * change discards the optimized code that uses `Date`. So it stays wherever Node.js shows that `node:test` is not loaded.
+ * The mocks of test runners may fail on a getter, so that of `Date` is removed after each reaction. Each change discards
+ * the optimized code that uses `Date`, so it stays in production.
  */
-function mayKeepGetter(): boolean {
-  const { moduleLoadList } = process as { moduleLoadList?: readonly string[] }
-  return moduleLoadList?.includes('NativeModule test') === false
+function endReaction(): void {
+  if (--reactions === 0 && process.env['NODE_ENV'] !== 'production') restoreDate?.()
 }
 
 /** Returns true if it has wrapped the function, and false if that is wrapped already. */
