@@ -187,6 +187,7 @@ export class SqliteFile implements Database {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#files?.close()
     this.database.close()
   }
 

@@ -24,6 +24,9 @@ export class OpenFiles {
   readonly #Database: typeof DatabaseSync
   /** The main file, the log and its index. An inode is not reused while SQLite has it open. */
   readonly #files: readonly { readonly path: string; readonly inode: bigint | undefined }[]
+  /** The log's descriptor. It stays open, as each commit reads the first byte into `#magic`. */
+  readonly #log: number
+  readonly #magic = new Uint8Array(1)
   /** The modification time of the main file at which `#checkpointed` was read. */
   #modifiedAt: bigint | undefined
   #checkpointed: Checkpointed | undefined
@@ -34,6 +37,11 @@ export class OpenFiles {
     this.#Database = Database
     this.#files = [real, `${real}-wal`, `${real}-shm`].map(one => ({ path: one, inode: stat(one)?.ino }))
     this.#isOverwritten(stat(real)!)
+    this.#log = openSync(`${real}-wal`, 'r')
+  }
+
+  close(): void {
+    closeSync(this.#log)
   }
 
   /** Returns what has happened to one of the files, or undefined if a restart would find the latest commit. */
@@ -78,12 +86,6 @@ export class OpenFiles {
 
   /** After a log has been emptied, SQLite writes at its old offset, behind a hole. It holds no lock on that file. */
   #hasLostHeader(): boolean {
-    const descriptor = openSync(this.#files[1]!.path, 'r')
-    try {
-      const magic = new Uint8Array(1)
-      return readSync(descriptor, magic, 0, 1, 0) === 1 && magic[0] !== 0x37
-    } finally {
-      closeSync(descriptor)
-    }
+    return readSync(this.#log, this.#magic, 0, 1, 0) === 1 && this.#magic[0] !== 0x37
   }
 }
