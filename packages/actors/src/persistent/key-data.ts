@@ -141,8 +141,8 @@ export class KeyData {
     const { open } = this.#transactions
     // Reading `turn` throws if the context has ended.
     const isReading = (ctx as Context | undefined)?.turn?.method.readonly === true
-    if (ctx !== undefined) this.#transactions.foreign?.origin.cannotUndo('foreignChange')
-    if (open !== undefined && !open.isImplicit && !isReading) return open.changes
+    const isForeign = ctx !== undefined && this.#transactions.foreign !== undefined
+    if (open !== undefined && !open.isImplicit && !isReading && !isForeign) return open.changes
     const why = isReading
       ? 'a readonly handler changes nothing'
       : 'its turn has ended; await all work inside the handler'

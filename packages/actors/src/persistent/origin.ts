@@ -19,8 +19,6 @@ const REPORTS: Readonly<Record<LastingEffect, string>> = {
   channel: `it has used a channel, which cannot be undone. ${AFTER_COMMIT}`,
   stop: `it has stopped an actor, which cannot be undone. ${AFTER_COMMIT}`,
   child: `it has started a child or a goroutine. That is stopped, but what it sends to other actors stays. ${AFTER_COMMIT}`,
-  foreignChange:
-    'code outside that turn has changed the key meanwhile, and its change is lost, too. Await all work inside its handler, or let it call ctx.self.tell',
   lentRef:
     "work that it has left running has told through another actor's ref, which is sent. Use a ref from its own ctx, state or message",
   unknownSender:

@@ -24,7 +24,6 @@ import { StoreGate } from './overload/store-gate.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
 import type { ComputedNames } from './state/computed-names.ts'
-import type { LateChangeSampling } from './state/late-changes.ts'
 import { StoredRefs } from './state/stored-refs.ts'
 import { Sweeper } from './messages/sweeper.ts'
 
@@ -53,7 +52,6 @@ export class PersistentThread {
   /** For each group: the fields of a new actor, and the `state` function that has made them. An upgrade replaces it. */
   readonly fields = new Map<string, { readonly state: unknown; readonly fields: Fields; computed?: ComputedNames }>()
   /** For each group: when its states are next compared with the stored ones. */
-  readonly lateChanges = new Map<string, LateChangeSampling>()
   /** The names of the groups that the program has spawned on this thread. */
   readonly spawned = new Set<string>()
   /** The indexes of the groups that the program has spawned on this thread. */

@@ -33,6 +33,8 @@ export class Transaction {
   resends: (() => void)[] | undefined = undefined
   /** The rows that the turn has read and not set, by their values. */
   readRows: Map<unknown, Row> | undefined = undefined
+  /** Set if the transaction must not commit. */
+  failure: Error | undefined = undefined
   forgets = false
   isImplicit = false
 
@@ -66,6 +68,7 @@ export class Transactions {
 
   begin(turn: Turn | undefined, origin = new Origin(this.#activation)): Transaction {
     this.endImplicit()
+    if (turn !== undefined && (!turn.method.readonly || origin.held !== undefined)) this.#activation.lateChanges?.thaw()
     return (this.open = new Transaction(turn, origin))
   }
   /** Returns the open transaction, or begins an implicit one. */
@@ -86,12 +89,15 @@ export class Transactions {
   }
 
   /** Ends the transaction, and queues its changes. If they cannot be stored, takes it back and throws. */
-  commit(transaction: Transaction): void {
+  commit(transaction: Transaction, endsTurn = true): void {
     const activation = this.#activation
     const { cell, storedState } = activation
     const { changes, turn, forgets } = transaction
     if (this.open !== transaction) return
     try {
+      if (transaction.failure !== undefined) throw transaction.failure
+      if (transaction.isImplicit) activation.lateChanges?.beforeImplicitCommit()
+      else if (turn === undefined) activation.lateChanges?.check()
       if (changes.chars > MAX_TRANSACTION_CHARS)
         throw new NotStorable(
           'the rows, tells and events of a turn',
@@ -106,6 +112,7 @@ export class Transactions {
       throw error
     }
     this.open = undefined
+    if (endsTurn) activation.lateChanges?.freeze()
     transaction.origin.commit()
     if (forgets) cell.extra!.timers?.forEach(timer => timer.cancel())
     if (forgets) cell.extra!.subscriptions?.forEach(subscription => (subscription.isAwaited = false))
@@ -147,14 +154,15 @@ export class Transactions {
     if (transaction === undefined) return () => {}
     const reopen = (): void => {
       transaction.origin.status = 'open' // The turn goes on.
-      transaction.resends = transaction.readRows = undefined
+      transaction.resends = transaction.readRows = transaction.failure = undefined
       this.open = Object.assign(transaction, { changes: new Changes(), forgets: false, delivery: undefined })
     }
-    this.commit(transaction)
+    this.commit(transaction, false)
     reopen()
     return () => {
       if (this.open !== transaction) return
       this.abort(transaction, 'its handler has failed')
+      this.#activation.lateChanges?.thaw()
       reopen()
     }
   }

@@ -107,8 +107,6 @@ class HandlerCall implements AwaitingCall {
   readonly #addReceipt: AddReceipt | undefined
   /** When the turn began, if its handler has a deadline. */
   readonly #startedAt: number
-  /** True if the state was that of the last transaction when the turn began. */
-  readonly #hasCompared: boolean
 
   constructor(activation: Activation, turn: Turn, addReceipt: AddReceipt | undefined) {
     const { cell, core, inbox, transactions } = activation
@@ -122,7 +120,7 @@ class HandlerCall implements AwaitingCall {
     if (this.#isMail) activation.admission.started()
     activation.thread.memory.awake.touch(activation)
     transactions.endImplicit()
-    this.#hasCompared = activation.lateChanges?.beforeTurn(turn.method) === true
+    if (turn.method.readonly) activation.lateChanges?.freeze()
     if (turn.method.readonly && delivery === undefined) return
     this.transaction = transactions.begin(turn)
     if (delivery === undefined) return
@@ -157,7 +155,7 @@ class HandlerCall implements AwaitingCall {
   #finish(outcome: Outcome, hasAwaited: boolean): void {
     const { transactions, commits } = this.#activation
     const transaction = this.transaction
-    if (transaction === undefined && this.#hasCompared) this.#activation.lateChanges!.afterRead(this.#turn.method.name)
+    if (this.#turn.method.readonly) this.#checkRead('error' in outcome ? outcome.error : undefined)
     const isDeferred = this.#turn.fate === 'forwarded' || ('value' in outcome && outcome.value instanceof DeferredReply)
     if ('error' in outcome && outcome.error instanceof Refusal && transaction?.delivery !== undefined) {
       if (this.#putsOff(transaction, outcome.error)) return
@@ -198,6 +196,15 @@ class HandlerCall implements AwaitingCall {
     this.#activation.data.log('warn', text)
     if (isKept) this.#abort(transaction, refusal)
     return isKept
+  }
+
+  #checkRead(thrown: unknown): void {
+    try {
+      this.#activation.lateChanges?.afterRead(this.#turn.method.name, thrown)
+    } catch (error) {
+      if (this.transaction !== undefined) this.#abort(this.transaction, error)
+      throw error
+    }
   }
 
   #abort(transaction: Transaction, error: unknown): void {

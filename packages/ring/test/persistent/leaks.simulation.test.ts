@@ -110,7 +110,7 @@ describe('work that outlives a turn that was taken back', () => {
     const b = script({
       credit,
       async before(ctx) {
-        void sleep(500).then(() => credit(ctx))
+        void sleep(500).then(() => keyOf(ctx, 'a').tell.credit())
         ctx.pipe(sleep(600), 'credit')
         await sleep(1)
       },

@@ -215,13 +215,6 @@ describe.for(Object.entries(ROLLBACKS).slice(1))('other code during %s', ([, rol
       for (const n of [1, 2]) await Promise.all([rollBack(it, () => {}), sleep(70).then(() => self.tell.note(n))])
       expect([await it.notes(), it.logs]).toEqual([[1, 2], [expect.stringContaining('unknown origin')]])
     }))
-
-  test('is told that its change of the state is lost', () =>
-    stage(async it => {
-      await it.turn(ctx => sleep(70).then(() => ctx.state.log.push('late')))
-      await rollBack(it, () => {})
-      expect([await it.notes(), it.logs]).toEqual([[], [expect.stringContaining('its change is lost')]])
-    }))
 })
 
 test.for(['an earlier turn', 'the program'])(
@@ -238,29 +231,3 @@ test.for(['an earlier turn', 'the program'])(
       expect([await it.notes('b'), it.logs]).toEqual([['sent'], [expect.stringContaining('unknown origin')]])
     }),
 )
-
-describe('a change after its turn', () => {
-  const storedCount = async (it: Stage): Promise<number> => (await (await it.restart()).a.ask.state()).count
-
-  test('through ctx.state survives a crash', () =>
-    stage(async it => {
-      await it.turn(ctx => sleep(10).then(() => ctx.state.count++))
-      await sleep(200)
-      expect([await storedCount(it), it.logs]).toEqual([1, []])
-    }))
-
-  const SEQUELS: Record<string, (it: Stage) => Promise<unknown>> = {
-    'a read': it => it.a.ask.state(),
-    'a rollback': it => it.turn(fail).catch(() => sleep(100)),
-    'an idle time': () => sleep(180_000),
-  }
-  test.for(Object.entries(SEQUELS))('through a variable is stored and reported with %s', ([, sequel]) =>
-    stage(async it => {
-      for (const _time of [1, 2]) {
-        await it.turn(({ state }) => sleep(10).then(() => state.count++))
-        await sleep(200).then(() => sequel(it))
-      }
-      expect([await storedCount(it), it.logs]).toEqual([2, [expect.stringContaining('outside a turn')]])
-    }),
-  )
-})

@@ -512,7 +512,7 @@ describe('with other features', () => {
     })
   })
 
-  test('a tell from a callback outside turns is stored with the state of that moment', async () => {
+  test('a tell from a callback outside turns is dropped if the callback then changes the state', async () => {
     let callback: () => void
     const b = script({
       arm(ctx) {
@@ -521,11 +521,13 @@ describe('with other features', () => {
       },
     })
     await run(b, async world => {
+      const faults: unknown[] = []
+      world.sim.on('fault', fault => void faults.push(fault))
       await world.a.ask.arm()
       callback()
       await world.sim.sleep(500)
       const { a, group } = await world.restart()
-      expect([(await a.ask.state()).count, (await group.at('b').ask.state()).count]).toEqual([-1, 1])
+      expect([(await a.ask.state()).count, (await group.at('b').ask.state()).count, faults.length]).toEqual([0, 0, 1])
     })
   })
 

@@ -28,4 +28,4 @@ export interface TurnTracker {
   readonly running: RevocableTurn | undefined
 }
 
-export type LastingEffect = 'channel' | 'child' | 'stop' | 'foreignChange' | 'unknownSender' | 'lentRef'
+export type LastingEffect = 'channel' | 'child' | 'stop' | 'unknownSender' | 'lentRef'

@@ -22,8 +22,8 @@ export interface ActorTransactions extends TransactionGate {
   readonly hasWork: boolean
   /** The ids of the children and goroutines whose turns were taken back. Their messages are dropped. */
   readonly disowned: ReadonlySet<string> | undefined
-  /** Is told when `ctx.state` is used, except in the synchronous part of a handler. */
-  readonly lateChanges: { onUse(): void } | undefined
+  /** Guards `ctx.state` against readonly handlers, and against code outside its turn. */
+  readonly lateChanges: { stateForCaller(): unknown; checkAssignment(isReading: boolean): void } | undefined
   /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
   admits(queue: Mailbox): boolean
   /** Takes back a turn that the core has ended while its handler awaits. The actor starts no other on this thread. */

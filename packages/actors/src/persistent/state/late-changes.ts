@@ -1,102 +1,127 @@
-// Stores what code outside turns changes in a state, as the callbacks of `items.forEach(async …)` do.
+// Keeps readonly handlers, and code outside turns such as the callbacks of `items.forEach(async …)`, from changing a state.
 //
 // Invariants:
-// - A change through `ctx.state` is committed at the end of its microtask. While another turn is open, it becomes part
-//   of that turn, whose rollback reports it.
-// - A change through an object that the code has kept shows only in a comparison. That is made when the actor stops, and
-//   before a sample of turns. The first find is logged, and each turn of the group is preceded by one from then on.
-// - A readonly turn that follows a comparison ends with another, and is taken back if it has changed the state.
-import { InvalidCall } from '../../core/errors.ts'
-import type { Method } from '../../core/behaviors/protocol.ts'
+// - Each writing turn has its own copy of the state, which is frozen when the turn ends. So a variable that outlives its
+//   turn reaches no later one.
+// - What cannot be frozen is compared after each readonly turn and before each other one. That is all of a state with
+//   `snapshot` or `restore`, which may hold live objects. A change is taken back, and is a fault.
+import { InvalidCall, TurnEnded } from '../../core/errors.ts'
+import { decode, encode } from '../../store/values.ts'
 import type { Activation } from '../activation.ts'
+import { freeze } from './freeze.ts'
 
-/** Each comparison uses up so much of its group's time, and 1 ms more for each CHARS_PER_MS of the state. */
-const SAMPLE_MS = 50
-const CHARS_PER_MS = 1_000
-/** How much unused time a group saves up. */
-const MAX_CREDIT_MS = 2_000
-/** So many calls of each readonly handler are checked on a thread before the samples begin. */
-const UNSAMPLED_READS = 20
-
-/** What the keys of one group on one thread share. */
-export interface LateChangeSampling {
-  dueAt: number
-  hasFound: boolean
-  /** The calls of each readonly handler so far. */
-  readonly reads: Map<string, number>
-}
+const LATE = 'was changed outside a turn; await all work inside the handler, or let it call ctx.self.tell'
+/** The messages with which a change of a frozen object fails. */
+const FROZEN_OBJECT = /read ?only|not extensible|Cannot (?:delete|remove) /
 
 export class LateChanges {
   readonly #activation: Activation
-  readonly #sampling: LateChangeSampling
-  /** True from a use of `ctx.state` outside its turn until the comparison. */
-  #isInUse = false
+  readonly #canFreeze: boolean
+  /** The latest state that was frozen, and the parts of it that are not, with their text. */
+  #frozen: unknown = undefined
+  #unfrozen: { readonly parts: object[]; readonly text: string | undefined } | undefined = undefined
+  /** Set until the end of a microtask in which other code has used `ctx.state` during a turn. */
+  #lent: { readonly state: unknown } | undefined = undefined
 
   constructor(activation: Activation) {
-    const { thread, group } = activation
+    const { snapshot, restore } = activation.behavior
     this.#activation = activation
-    this.#sampling = thread.lateChanges.get(group) ?? { dueAt: -Infinity, hasFound: false, reads: new Map() }
-    thread.lateChanges.set(group, this.#sampling)
+    this.#canFreeze = snapshot === undefined && restore === undefined
   }
 
-  /** Called when `ctx.state` is used, except in the synchronous part of a handler. */
-  onUse(): void {
-    const { transactions, storedState } = this.#activation
-    const { open } = transactions
-    if (this.#isInUse || (open !== undefined && transactions.foreign === undefined)) return
-    const before = open && storedState.currentText()
-    this.#isInUse = true
+  /** Call it when no turn may change the state any more. */
+  freeze(): void {
+    const { cell, refs } = this.#activation
+    if (!this.#canFreeze || cell.state === this.#frozen) return
+    const parts: object[] = []
+    freeze((this.#frozen = cell.state), refs, parts)
+    this.#unfrozen = parts.length === 0 ? undefined : { parts, text: this.#textOf(parts) }
+  }
+  /** Gives a writing turn its state. */
+  thaw(): void {
+    const { cell, storedState } = this.#activation
+    this.check()
+    if (this.#canFreeze && cell.state === this.#frozen) storedState.rollBack()
+  }
+
+  /** Returns `ctx.state` for code that may be outside its turn. While another turn is open, that is a frozen copy. */
+  stateForCaller(): unknown {
+    const { cell, transactions, storedState, refs } = this.#activation
+    const { open, foreign } = transactions
+    if (open === undefined) this.freeze()
+    // The code has sent something already. A change must fail that, too, which a throw could not.
+    else if (open.isImplicit && this.#canFreeze && cell.state === this.#frozen) this.thaw()
+    if (foreign === undefined || cell.state === this.#frozen) return cell.state
+    if (this.#lent !== undefined) return this.#lent.state
+    const text = storedState.currentText()
+    if (text === undefined) return cell.state // The open turn is about to fail, or to repair it.
+    const state = this.#canFreeze ? decode(text, refs) : cell.state
+    if (this.#canFreeze) freeze(state, refs, [])
+    this.#lent = { state }
     void Promise.resolve().then(() => {
-      this.#isInUse = false
-      if (open === undefined || open.origin.status === 'committed') this.#store()
-      else if (storedState.currentText() !== before) open.origin.cannotUndo('foreignChange')
+      this.#lent = undefined
+      if (!this.#canFreeze && transactions.open === foreign && this.#hasChangedFrom(text))
+        foreign.failure = this.#lateError()
     })
+    return state
+  }
+  /** Throws unless the running code belongs to a writing turn. */
+  checkAssignment(isReading: boolean): void {
+    const { open, foreign } = this.#activation.transactions
+    if (isReading) throw new TypeError('Cannot assign to ctx.state, which is read only')
+    if (open === undefined || open.isImplicit || foreign !== undefined) throw this.#lateError()
   }
 
-  /** Keeps a turn from showing a late change before it is stored, and from taking it back. True if it has compared. */
-  beforeTurn({ name, readonly }: Method): boolean {
-    const { core, storedState } = this.#activation
-    const sampling = this.#sampling
-    const { now } = core.scheduler
-    const reads = readonly ? (sampling.reads.get(name) ?? 0) : Infinity
-    if (this.#isInUse || sampling.hasFound) this.#store()
-    else {
-      if (reads < UNSAMPLED_READS) sampling.reads.set(name, reads + Number(core.limits.readonlyChecks !== 'all'))
-      else if (now < sampling.dueAt) return false
-      else sampling.dueAt = Math.max(sampling.dueAt, now - MAX_CREDIT_MS) + SAMPLE_MS + storedState.chars / CHARS_PER_MS
-      this.check()
-    }
-    return true
+  /** Throws InvalidCall if a readonly turn has changed the state, or has failed with `error` in the attempt. */
+  afterRead(handler: string, error: unknown): void {
+    if (this.#takeBack() || (error instanceof TypeError && FROZEN_OBJECT.test(error.message)))
+      throw this.#readError(handler, error)
   }
-  /** Restores the state and throws InvalidCall if a readonly turn, which began with a comparison, has changed it. */
-  afterRead(handler: string): void {
-    const { storedState, transactions, id, isEnded } = this.#activation
-    if (isEnded || this.#isInUse || transactions.open?.turn !== undefined || storedState.hasUnsavedChange() !== true)
-      return
-    this.#sampling.reads.set(handler, -Infinity) // each further call is checked
-    storedState.rollBack()
-    const problem = `the readonly handler '${handler}' of ${id} has changed the state, which is rolled back`
-    throw new InvalidCall(`${problem}. Remove readonly, or work on a copy`, { actor: id })
+  /** The same in a transaction over several actors, whose state is not frozen. It had the text `before`. */
+  afterJointRead(handler: string, before: string | undefined): void {
+    if (this.#hasChangedFrom(before)) throw this.#readError(handler)
   }
-
-  /** Stores and reports a change that has bypassed `ctx.state`. */
+  /** Throws if code outside turns has changed the state, so that what it has sent meanwhile is dropped, too. */
+  beforeImplicitCommit(): void {
+    const { cell, storedState } = this.#activation
+    const isThawed = this.#canFreeze && cell.state !== this.#frozen
+    if (isThawed ? storedState.hasUnsavedChange() === true : this.#takeBack()) throw this.#lateError()
+  }
+  /** Takes back a change that was made since the last turn, and logs it. */
   check(): void {
-    const { core, cell, group } = this.#activation
-    if (!this.#store(this.#isInUse) || this.#isInUse) return
-    const problem = `the state of '${group}' was changed outside a turn or by a readonly one, where a crash or a rollback can lose the change`
-    const advice =
-      'Await all work inside the handler, as with Promise.all instead of forEach(async …), or let it call ctx.self.tell'
-    this.#sampling.hasFound = true
-    core.stateChecks.warnOnce(cell, `${problem}. ${advice}`)
+    if (this.#activation.transactions.open?.turn === undefined && this.#takeBack())
+      this.#activation.data.log('error', `${this.#lateError().message}. The change is rolled back`)
   }
 
-  /** Returns true if there was a change. `isLikely` decides where a comparison cannot. */
-  #store(isLikely = true): boolean {
-    const { transactions, storedState, ownership } = this.#activation
+  /** Returns true if there was a change. */
+  #takeBack(): boolean {
+    const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
-    if (transactions.open !== undefined || !(storedState.hasUnsavedChange() ?? isLikely)) return false
-    transactions.current()
-    transactions.endImplicit()
-    return true
+    const unfrozen = cell.state === this.#frozen ? this.#unfrozen : undefined
+    const hasChanged = this.#canFreeze
+      ? unfrozen !== undefined && this.#textOf(unfrozen.parts) !== unfrozen.text
+      : storedState.hasUnsavedChange() === true
+    if (hasChanged) storedState.rollBack()
+    return hasChanged
+  }
+  /** False if the text changes by itself, as when `snapshot` reads the clock. */
+  #hasChangedFrom(before: string | undefined): boolean {
+    const text = this.#activation.storedState.currentText()
+    return text !== before && text === this.#activation.storedState.currentText()
+  }
+  #textOf(parts: object[]): string | undefined {
+    try {
+      return encode(parts, this.#activation.refs)
+    } catch {
+      return undefined
+    }
+  }
+  #readError(handler: string, cause?: unknown): InvalidCall {
+    const { id } = this.#activation
+    const problem = `the readonly handler '${handler}' of ${id} has changed the state, which is not allowed`
+    return new InvalidCall(`${problem}. Remove readonly, or work on a copy`, { actor: id, cause })
+  }
+  #lateError(): TurnEnded {
+    return new TurnEnded(`the state of ${this.#activation.id} ${LATE}`)
   }
 }

@@ -278,9 +278,6 @@ export class StoredState {
     const text = this.currentText()
     return text === this.#text ? undefined : text
   }
-  get chars(): number {
-    return this.#text.length
-  }
   /** Returns the text of the state in memory, or undefined if that cannot be stored. */
   currentText(): JsonText | undefined {
     return this.#textOf(() => this.#owner.state)

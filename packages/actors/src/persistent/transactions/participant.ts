@@ -162,7 +162,11 @@ class Participant implements Asker, AwaitingCall {
     const until = core.platform.now() + (turn.method.limit ?? core.limits.turnLimit)
     core.timers.set(turn, until)
     try {
-      return { value: await activation.follow(this.#open(), () => handler(this.#ctx, ...call.args)) }
+      const transaction = this.#open()
+      const before = turn.method.readonly ? activation.storedState.currentText() : undefined
+      const check = (): void => activation.lateChanges?.afterJointRead(call.handler, before)
+      const run = (): unknown => activation.follow(transaction, () => handler(this.#ctx, ...call.args))
+      return { value: await (before === undefined ? run() : Promise.resolve().then(run).finally(check)) }
     } catch (thrown) {
       const error = toRefusal(thrown)
       if (error instanceof NotStored && error.actor === activation.id) this.failAsker(error)

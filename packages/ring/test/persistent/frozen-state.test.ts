@@ -1,0 +1,112 @@
+// Only a writing turn can change the state of a persistent actor.
+import { behavior, type Context } from '@troupe/actors'
+import { persistent, remind, transaction } from '@troupe/actors/persistent'
+import { simulate } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
+import { describe, expect, test } from 'vitest'
+
+const first = () => ({
+  n: 0,
+  list: [{ n: 0 }],
+  map: new Map([[1, { n: 0 }]]),
+  set: new Set([1]),
+  at: new Date(0),
+  bytes: new Uint8Array(1),
+})
+type State = ReturnType<typeof first>
+type Ctx = Context<State, 'write'>
+let code: (ctx: Ctx) => unknown
+const definition = {
+  state: first,
+  handlers: {
+    read: async (ctx: Ctx) => void (await code(ctx)),
+    write: async (ctx: Ctx) => void (await code(ctx)),
+    all: (ctx: Ctx) => structuredClone(ctx.state),
+  },
+  options: { read: { readonly: true }, all: { readonly: true } },
+} as const
+const plain = behavior(import.meta, { name: 'plain', ...definition })
+const withSnapshot = behavior(import.meta, {
+  name: 'with snapshot',
+  ...definition,
+  snapshot: state => state,
+  restore: (state: State) => state,
+})
+const CHANGES: Record<string, (state: State) => unknown> = {
+  field: state => state.n++,
+  array: state => state.list.pop(),
+  item: state => state.list[0]!.n++,
+  map: state => state.map.set(2, { n: 0 }),
+  'value of a map': state => state.map.get(1)!.n++,
+  set: state => state.set.add(2),
+  date: state => state.at.setFullYear(2000),
+  bytes: state => state.bytes[0]!++,
+}
+
+describe.for([plain, withSnapshot])('a $name state', kind => {
+  test('fails each readonly call that changes it, also after many others and in a transaction', () =>
+    simulate(1, async sim => {
+      const ref = (await sim.on('fault', () => {}).spawn(sharded(persistent(kind)))).at('a')
+      code = () => {}
+      for (let n = 0; n < 100; n++) await ref.ask.read()
+      for (const change of Object.values(CHANGES)) {
+        code = ctx => change(ctx.state)
+        await expect(ref.ask.read()).rejects.toThrow("the readonly handler 'read'")
+        await expect(transaction(sim, [ref], held => held.ask.read())).rejects.toThrow("the readonly handler 'read'")
+      }
+      code = ctx => (ctx.state = { ...first(), n: 1 })
+      await expect(ref.ask.read()).rejects.toThrow("the readonly handler 'read'")
+      expect(await ref.ask.all()).toEqual(first())
+    }))
+
+  test.for([
+    ['ctx.state', 'no turn'],
+    ['ctx.state', 'another turn'],
+    ['a variable', 'no turn'],
+    ...(kind === plain ? [['a variable', 'another turn']] : []),
+  ])('stores no late change through %s while %s is open, and reports it', ([path, open]) =>
+    simulate(1, async sim => {
+      let reports = 0
+      const report = (): void => void reports++
+      const group = await sim
+        .on('fault', () => {})
+        .on('log', report)
+        .spawn(sharded(persistent(kind)))
+      for (const [name, change] of Object.entries(CHANGES)) {
+        const ref = group.at(name)
+        reports = 0
+        code = ctx => {
+          const { state } = ctx
+          sim
+            .sleep(500)
+            .then(() => change(path === 'a variable' ? state : ctx.state))
+            .catch(report)
+        }
+        await ref.ask.write()
+        if (open === 'no turn') await sim.sleep(1_000)
+        code = () => sim.sleep(1_000)
+        await ref.ask.write().catch(report)
+        expect([name, await ref.ask.all()]).toEqual([name, first()])
+        // Bytes cannot be frozen, and these belong to a copy that nothing reads any more.
+        if (name !== 'bytes' || open === 'no turn') expect([name, reports]).toEqual([name, 1])
+      }
+    }),
+  )
+})
+
+test('late code cannot assign the state or set a reminder in the turn of another call', () =>
+  simulate(1, async sim => {
+    const ref = (await sim.spawn(sharded(persistent(plain)))).at('a')
+    const errors: string[] = []
+    code = ctx => {
+      for (const change of [() => (ctx.state = first()), () => remind(ctx, 'write', { in: 5_000 })])
+        sim
+          .sleep(500)
+          .then(change)
+          .catch((error: Error) => errors.push(error.name))
+    }
+    await ref.ask.write()
+    code = () => sim.sleep(1_000)
+    await ref.ask.write()
+    expect(errors.toSorted()).toEqual(['InvalidCall', 'TurnEnded'])
+  }))
