@@ -4,7 +4,7 @@
 // - An error names the channel and the call, and says what to do.
 // - For a lost channel `ran` is 'unknown', because a value may have arrived before the thread was lost.
 import { nameOf } from '../peers/thread-ids.ts'
-import type { Chan } from './channel.ts'
+import type { MessagingThread } from '../messaging/thread.ts'
 import { type ActorId, ChannelClosed, InvalidCall, NodeLost, type TroupeError, WorkCut } from '../errors.ts'
 
 export function closedError(id: ActorId, call: 'send' | 'trySend' | 'close'): ChannelClosed {
@@ -15,14 +15,14 @@ export function closedError(id: ActorId, call: 'send' | 'trySend' | 'close'): Ch
   return new ChannelClosed(`${id}.${call}: ${what}`, { actor: id, method: call })
 }
 
-export function lostError({ core, id }: Chan, thread: number): TroupeError {
+export function lostError({ core, id }: { core: MessagingThread; id: ActorId }, thread: number): TroupeError {
   const text = (what: string): string => `${id}: this channel, or a value on its way, is lost: ${what}`
   const cause = core.peers.hasEnded(thread) ? new WorkCut('the channel could not move to another node') : undefined
   return core.nodes.lossOf(thread, text, { actor: id, ran: 'unknown', cause })
 }
 
 /** The error for a waiter whose partners have all ended with a node. `nodeId` is undefined if the home has moved since. */
-export function leftError({ id }: Chan, nodeId: string | undefined): TroupeError {
+export function leftError({ id }: { id: ActorId }, nodeId: string | undefined): TroupeError {
   const node = nodeId === undefined ? 'its node' : `node ${nameOf(nodeId)}`
   const text = `${id}: the code at the other end has stopped with ${node}, which has left`
   return new NodeLost(text, { actor: id, ran: 'unknown', cause: new WorkCut('only actors move to another node') })

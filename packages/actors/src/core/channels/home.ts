@@ -9,16 +9,17 @@
 // - Values and waiters are both served in FIFO order.
 // - A case of a select is chosen before it is completed (claims.ts). A case that another home has claimed is skipped
 //   and retried later. A case whose select has completed leaves the queue.
+import { EndsParcel } from '../frames/frame.ts'
 import { withTimeout } from '../timeout.ts'
 import { RingQueue } from '../turns/queues/ring-queue.ts'
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { goneError } from './errors.ts'
-import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
+import { discard, type HeldValue, isDetached, takeOffered, withEndsDecoded } from './value.ts'
 import { type Loan, stopPrefetches } from './remote/loans.ts'
 import type { ChannelPeers } from './remote/peers.ts'
-import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './remote/readiness.ts'
+import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING } from './way.ts'
 import type { Room } from './remote/room.ts'
-import type { RingControl } from './ring/control.ts'
+import type { RingControl } from './ring-control.ts'
 import { RECEIVES, SENDS } from './moves/sides.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
@@ -32,10 +33,6 @@ const MAX_IMMEDIATE_RETRIES = 8
 const MAX_PAUSE_MS = 250
 const RETURNED_AFTER_END =
   'a stopped receiver has returned a value to this closed channel, but its other receivers may have got its end; receive again to get the value'
-/** The result of `get` when no value is available now. */
-export const NOTHING: unique symbol = Symbol('nothing')
-/** The result of `get` when the channel is closed and drained. */
-export const DRAINED: unique symbol = Symbol('drained')
 
 export class Home {
   readonly chan: Chan
@@ -95,10 +92,10 @@ export class Home {
 
   // ── non-blocking operations ─────────────────────────────────────────────────────────────────────────────────
 
-  /** Which operations would not have to wait, as the flags of readiness.ts. Credit counts as room: it can be revoked. */
+  /** Which operations would not have to wait, as the flags of way.ts. Credit counts as room: it can be revoked. */
   get readiness(): number {
     const { state, buffer, chan } = this
-    if (chan.port !== undefined) return chan.port.readiness
+    if (chan.way.kind === 'ring') return chan.way.readiness
     if (state === 'closed' && buffer.count === 0 && this.pauses === 0 && !this.#awaitsReturns())
       return CAN_RECEIVE | CAN_SEND | IS_DRAINED
     const canReceive = buffer.count > 0 || this.senders.first !== undefined
@@ -194,7 +191,7 @@ export class Home {
   /** Takes back the value of a stopped receiver, ahead of later values, even if the channel is full or closed. */
   putBack(value: HeldValue): void {
     const { buffer, core, chan } = this
-    chan.leaveRing()
+    chan.needHome('returnedValue')
     // Nobody expects further values from a producer that its reader has cancelled.
     const mayBeMissed = (this.#hasEndedReceiver || this.peers?.hasSentEnd) && !chan.stream?.status.isCancelled
     if (mayBeMissed) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
@@ -220,7 +217,7 @@ export class Home {
 
   /** Queues a waiter, and matches it at once if possible. */
   enter(waiter: Waiter, sends: boolean): void {
-    if (this.chan.port !== undefined) return this.chan.port.enter(waiter, sends)
+    if (this.chan.way.kind === 'ring') return this.chan.way.queue(waiter, sends)
     ;(sends ? this.senders : this.receivers).add(waiter)
     this.settle()
   }
@@ -441,4 +438,20 @@ export class Home {
     this.#finishClosing()
     this.settle()
   }
+}
+
+/**
+ * Soon decodes the buffered values that contain channel ends. An encoded end keeps its channel in memory until it is decoded,
+ * and the values of a channel that is garbage collected never would be.
+ */
+export function decodeBufferedEnds(home: Home): void {
+  const { buffer, chan, core } = home
+  chan.needHome('unshared')
+  if (buffer.count === 0) return
+  void Promise.resolve().then(() => {
+    for (let index = 0; index < buffer.count && chan.home === home; index++) {
+      const value = buffer.at(index)
+      if (value instanceof EndsParcel) buffer.replace(index, withEndsDecoded(core, value))
+    }
+  })
 }

@@ -2,8 +2,11 @@
 import type { ChannelKey } from '../frames/channel-frame.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { type Pins, SHARES } from '../platform.ts'
-import type { ChannelThread } from './thread.ts'
-import { type HeldValue, sealed } from './value.ts'
+import { type HeldValue, sealed, type ValueThread } from './value.ts'
+
+interface EncodingThread extends ValueThread {
+  readonly channels: ValueThread['channels'] & { readonly entries: { take(): ChannelKey[] } }
+}
 
 /** A serialized channel value: a primitive, or msgpack bytes with a flag for whether they contain channel ends. */
 export type PackedValue =
@@ -16,7 +19,7 @@ export type PackedValue =
   | readonly [bytes: Uint8Array, ends: boolean, pins?: Pins]
 
 /** Serializes a value, and adds the keys of the channel ends in it to `exportedKeys`. */
-export function packed(core: ChannelThread, value: HeldValue, exportedKeys: ChannelKey[]): PackedValue {
+export function packed(core: EncodingThread, value: HeldValue, exportedKeys: ChannelKey[]): PackedValue {
   if (typeof value !== 'object' || value === null) return value as PackedValue
   const { entries } = core.channels
   entries.begin()
@@ -27,7 +30,7 @@ export function packed(core: ChannelThread, value: HeldValue, exportedKeys: Chan
   return bytes[0] === SHARES ? [bytes, hasEnds, core.platform.sharing!.pinsOf(bytes, bytes.length)] : [bytes, hasEnds]
 }
 /** Encodes a value as a frame would, for a frame that must wait. Throws NotSendable. */
-export function encoded(core: ChannelThread, value: HeldValue): HeldValue {
+export function encoded(core: EncodingThread, value: HeldValue): HeldValue {
   return unpackValue(packed(core, value, []))
 }
 export function unpackValue(packed: PackedValue): HeldValue {

@@ -7,6 +7,7 @@ import type { DeadLetters } from '../actors/dead-letters.ts'
 import type { AdoptCall, ForwardingRecord } from './moves/relocation.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
+import type { ValueThread } from './value.ts'
 import type { Chan } from './channel.ts'
 
 type HandoverCall = 'takeChannel' | 'findChannel' | 'channelSides' | 'channelSenders' | 'openAsks'
@@ -23,14 +24,12 @@ export interface PipelineRules {
   noteReturned(chan: Chan, count: number): void
 }
 
-export interface ChannelThread extends MessagingThread {
+export interface ChannelThread extends ValueThread {
   readonly core: ChannelThread
   readonly channels: Channels
   readonly claims: Claims
   readonly deadLetters: DeadLetters
   readonly stateChecks: MessagingThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
-  /** `kinds` is the number of class instances in the last copied value, including refs and channel ends. */
-  readonly copied: MessagingThread['copied'] & { readonly kinds: number }
   /** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */
   later(ms: number, run: () => void): () => void
   /** Returns a promise that user code will await. In a simulation, also records what that code waits for. */

@@ -11,9 +11,14 @@ import { packed } from '../values/sealed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { MovedBytes, refusingMoved } from '../values/transfer.ts'
-import type { Home } from './home.ts'
-import type { ChannelThread } from './thread.ts'
+import type { MessagingThread } from '../messaging/thread.ts'
 import { free } from '../buffers.ts'
+
+/** What values need of their thread. */
+export interface ValueThread extends MessagingThread {
+  /** `kinds` is the number of class instances in the last copied value, including refs and channel ends. */
+  readonly copied: MessagingThread['copied'] & { readonly kinds: number }
+}
 
 /**
  * Wraps a channel value that contains refs or channel ends, so that it is copied again to bind them to the receiver.
@@ -34,7 +39,7 @@ export const WHOLE_VALUE_ONLY = 'only a plain send takes it inside a value; here
 export type HeldValue = unknown
 
 /** Copies a sent value for a channel to hold. Throws NotSendable, or InvalidCall for untransferable bytes. */
-export function hold(core: ChannelThread, value: unknown): HeldValue {
+export function hold(core: ValueThread, value: unknown): HeldValue {
   if (typeof value === 'number' || typeof value === 'string' || typeof value === 'boolean' || value === undefined) {
     return value
   }
@@ -44,13 +49,13 @@ export function hold(core: ChannelThread, value: unknown): HeldValue {
  * Copies the value of a select's send case. Unlike `hold`, it does not yet take over `moved` (zero-copy) bytes, because
  * another case may win.
  */
-export function offer(core: ChannelThread, value: unknown): HeldValue {
+export function offer(core: ValueThread, value: unknown): HeldValue {
   if (typeof value !== 'object') return hold(core, value)
   if (!(value instanceof MovedBytes)) return refusingMoved(WHOLE_VALUE_ONLY, () => copied(core, value))
   if (value.isTransferred) value.take() // the bytes were already given away, so this throws InvalidCall
   return value
 }
-function copied(core: ChannelThread, value: unknown): HeldValue {
+function copied(core: ValueThread, value: unknown): HeldValue {
   const copy = core.copyFor(value, undefined, VALUE_ROOT)
   return core.copied.kinds > 0 ? new Carrier(copy) : copy
 }
@@ -65,7 +70,7 @@ export function takeOffered(value: HeldValue): HeldValue {
 }
 
 /** Converts a value in a channel to the receiver's own. Throws if a user's codec fails or is not registered here. */
-export function release(core: ChannelThread, value: HeldValue, to: Cell | undefined): unknown {
+export function release(core: ValueThread, value: HeldValue, to: Cell | undefined): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (value instanceof Parcel) {
     const decoded = core.platform.codec.decode(value.bytes, value.start, value.end, to ?? core)
@@ -87,7 +92,7 @@ export function packable(value: HeldValue): unknown {
 /**
  * Serializes a channel's value into new bytes, to move the channel to another thread. Throws if a user's codec fails.
  */
-export function sealed(core: ChannelThread, value: HeldValue): Uint8Array {
+export function sealed(core: ValueThread, value: HeldValue): Uint8Array {
   if (value instanceof Parcel) return value.bytes.slice(value.start, value.end)
   return packed(core, packable(value))
 }
@@ -108,7 +113,7 @@ const TICK = Promise.resolve()
  * until no channel is in mid-update. Call this once per value, or a thread would forget an end that is still in
  * transit.
  */
-export function discard(core: ChannelThread, value: HeldValue): void {
+export function discard(core: ValueThread, value: HeldValue): void {
   if (!(value instanceof EndsParcel)) return
   const dropped = retain(value)
   void TICK.then(() => {
@@ -124,29 +129,14 @@ export function discard(core: ChannelThread, value: HeldValue): void {
  * Gives a waiting send the value that has come back with its channel's home. Like `discard`, it soon decodes a value with
  * channel ends, because the send may never complete.
  */
-export function giveBack(core: ChannelThread, send: { value: HeldValue }, value: HeldValue): void {
+export function giveBack(core: ValueThread, send: { value: HeldValue }, value: HeldValue): void {
   send.value = value
   if (!(value instanceof EndsParcel)) return
   void TICK.then(() => {
     if (send.value === value) send.value = withEndsDecoded(core, value)
   })
 }
-/**
- * Soon decodes the buffered values that contain channel ends. An encoded end keeps its channel in memory until it is decoded,
- * and the values of a channel that is garbage collected never would be.
- */
-export function decodeBufferedEnds(home: Home): void {
-  const { buffer, chan, core } = home
-  chan.leaveRing()
-  if (buffer.count === 0) return
-  void TICK.then(() => {
-    for (let index = 0; index < buffer.count && chan.home === home; index++) {
-      const value = buffer.at(index)
-      if (value instanceof EndsParcel) buffer.replace(index, withEndsDecoded(core, value))
-    }
-  })
-}
-function withEndsDecoded(core: ChannelThread, value: EndsParcel): HeldValue {
+export function withEndsDecoded(core: ValueThread, value: EndsParcel): HeldValue {
   try {
     return new Carrier(release(core, value, undefined))
   } catch {

@@ -10,7 +10,7 @@ import type { Channels } from '../channels.ts'
 import type { ChannelEntry } from '../remote/entries.ts'
 import { flush, targetsOf, transfer, waitForEntries } from './handover.ts'
 import { Proxy } from '../remote/proxy.ts'
-import { IS_DRAINED } from '../remote/readiness.ts'
+import { IS_DRAINED } from '../way.ts'
 import { pack, ship } from './relocation.ts'
 import { holdingsOf, lostSidesOf } from './sides.ts'
 import type { ChannelThread } from '../thread.ts'
@@ -108,7 +108,7 @@ async function moveHome(channels: Channels, entry: ChannelEntry): Promise<void> 
   // The actors that have just moved have registered last.
   const targets = targetsOf(core, home.peers!.all.toReversed()).filter(canTake)
   if (targets.length === 0) throw new Error('no other node hosts actors')
-  home.chan.leaveRing()
+  home.chan.needHome('leaving')
   const packing = pack(home, entry, Infinity)
   if (packing === undefined) throw new Error('one of its values cannot be sent')
   const proxy = new Proxy(channels, entry)

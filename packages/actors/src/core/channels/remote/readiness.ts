@@ -7,12 +7,8 @@
 // - An operation counts as possibly ready, unless the current home has denied that and will report the change.
 // - A home that does not answer in time counts as not ready, so that it cannot hold up the other cases of a select.
 // - Only IS_DRAINED is certain. The other flags decide which case is tried first, never whether it happens.
-import type { ChannelThread } from '../thread.ts'
-
-export const CAN_RECEIVE = 1
-export const CAN_SEND = 2
-/** The channel is closed and empty, which is final unless a stopped receiver returns a value. */
-export const IS_DRAINED = 4
+import type { MessagingThread } from '../../messaging/thread.ts'
+import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../way.ts'
 
 /** A select waits for an answer twice as long as the home's last answer took, within these bounds. */
 const MIN_TIMEOUT_MS = 50
@@ -22,7 +18,7 @@ const TIMEOUTS_PER_RETRY = 10
 
 export class RemoteReadiness {
   isDrained = false
-  readonly #core: ChannelThread
+  readonly #core: MessagingThread
   readonly #sendProbe: (probe: number) => void
   #flags = CAN_RECEIVE | CAN_SEND
   /** The number of the latest probe. Only its answers set the flags. */
@@ -34,7 +30,7 @@ export class RemoteReadiness {
   /** The selects that wait for an answer, by the number of their probe. */
   readonly #paused = new Map<number, (flags: number) => void>()
 
-  constructor(core: ChannelThread, sendProbe: (probe: number) => void) {
+  constructor(core: MessagingThread, sendProbe: (probe: number) => void) {
     this.#core = core
     this.#sendProbe = sendProbe
   }

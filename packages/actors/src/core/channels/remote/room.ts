@@ -1,6 +1,6 @@
 // Lets other threads know the free room in a channel's buffer, so that their `trySend` can answer at once.
 //
-// A thread of this process takes a slot from the gauge (gauge.ts), which is exact. A thread of another node goes by the
+// A thread of this process takes a slot from the gauge (ring/gauge.ts), which is exact. A thread of another node goes by the
 // home's last report, less the values that it has sent since. Until the first report it takes the buffer for empty.
 // If it was wrong, the home keeps the value all the same. So each thread can add up to one capacity.
 //
@@ -9,8 +9,8 @@
 // - A thread that goes by reports gets one whenever its room has changed, ahead of whatever that change causes.
 import { PUT_BY_GAUGE, REVOKE, ROOM } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
-import { Gauge, wrapped } from './gauge.ts'
-import { RingControl } from '../ring/control.ts'
+import { Gauge, wrapped } from '../ring/gauge.ts'
+import { RingControl } from '../ring-control.ts'
 import type { Home } from '../home.ts'
 import type { ChannelPeer } from './peers.ts'
 

@@ -1,14 +1,14 @@
 // The slots of a remote channel's buffer that this thread may fill without waiting for the home. There are three sources:
 //
 // - credit, which the home has reserved for this thread (peers.ts);
-// - the gauge, if the home is in this process, has no ring, and some thread uses `trySend` (gauge.ts);
+// - the gauge, if the home is in this process, has no ring, and some thread uses `trySend` (ring/gauge.ts);
 // - the home's last report, which only a `trySend` without a gauge relies on (room.ts).
 //
 // Invariant: a `send` gets no slot while an earlier one waits at the home, and a try leaves a slot for each of those.
 import { PUT, PUT_BY_GAUGE, PUT_BY_REPORT } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import type { ChannelEntry } from './entries.ts'
-import { Gauge } from './gauge.ts'
+import { Gauge } from '../ring/gauge.ts'
 import { MAX_ROOM, wrappedTries } from './room.ts'
 import type { ChannelThread } from '../thread.ts'
 

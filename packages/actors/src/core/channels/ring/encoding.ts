@@ -6,8 +6,7 @@ import { NotSendable, relocated } from '../../errors.ts'
 import { EndsParcel, Parcel } from '../../frames/frame.ts'
 import { SHARES } from '../../platform.ts'
 import { isString, readPrimitive, writePrimitive } from '../../values/primitives.ts'
-import type { ChannelThread } from '../thread.ts'
-import { Carrier, type HeldValue, release, retain, VALUE_ROOT } from '../value.ts'
+import { Carrier, type ValueThread, type HeldValue, release, retain, VALUE_ROOT } from '../value.ts'
 import { Encoded } from './ring.ts'
 
 const PRIMITIVE = 0
@@ -32,7 +31,7 @@ export class Scratch extends Encoded {
   }
 
   /** The bytes are valid until this thread encodes anything else. Throws NotSendable. */
-  encode(core: ChannelThread, value: unknown): void {
+  encode(core: ValueThread, value: unknown): void {
     const end = typeof value === 'object' ? -1 : writePrimitive(value, this.#own, 0)
     const { entries } = core.channels
     entries.begin()
@@ -67,7 +66,7 @@ export class Scratch extends Encoded {
   }
 
   /** Returns the value in a form that is valid until the scratch is used again. Runs no user code. */
-  borrow({ platform: { codec } }: ChannelThread): HeldValue {
+  borrow({ platform: { codec } }: ValueThread): HeldValue {
     const { tag, bytes, start, end } = this
     if (tag === PRIMITIVE) return readPrimitive(bytes, start)
     if (tag === FLAT) return codec.readFlat(bytes, start)
@@ -75,7 +74,7 @@ export class Scratch extends Encoded {
     return new (tag === PACKED ? Parcel : EndsParcel)(bytes, start, end)
   }
   /** Turns a value that was encoded but not sent into one that can wait. Its original may have lost its `moved` bytes. */
-  keep(core: ChannelThread): HeldValue {
+  keep(core: ValueThread): HeldValue {
     core.channels.entries.begin()
     // The `slice` of the codec's Buffer would make no copy.
     this.bytes = new Uint8Array(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length)

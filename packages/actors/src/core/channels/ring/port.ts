@@ -6,16 +6,15 @@
 // - While values or slots are available, as many parked threads have been woken, earliest first, or have a timer.
 // - A thread's waiters are served in order, and none ahead of a senior waiter of another thread (seats.ts).
 // - The home's port also serves the operations that other threads had sent to the home before they found the ring.
-// - Whatever the ring cannot do seals it. The home then takes its values and waiters back (control.ts).
+// - Whatever the ring cannot do seals it. The home then takes its values and waiters back (../ring-control.ts).
 import { WAKE } from '../../frames/channel-frame.ts'
 import { Alarm } from '../../timers.ts'
+import type { Cell } from '../../turns/cell.ts'
 import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
 import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
-import { DRAINED, NOTHING } from '../home.ts'
-import { MAX_VALUES_TO_MOVE } from '../moves/placement.ts'
-import type { Proxy } from '../remote/proxy.ts'
-import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from '../remote/readiness.ts'
+import { MAX_VALUES_TO_MOVE } from '../placement.ts'
+import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, type SendCall, type Way } from '../way.ts'
 import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
@@ -73,7 +72,8 @@ class PortQueue extends WaitQueue {
   }
 }
 
-export class Port {
+export class Port implements Way<Wait> {
+  readonly kind = 'ring'
   readonly hold: RingHold
   readonly ring: Ring
   readonly #seats: Seats
@@ -108,12 +108,11 @@ export class Port {
   }
   /** Call this after anything that may have sealed the ring. A port that is detached must not touch it. */
   #isAttached(): boolean {
-    return this.#chan.port === this
+    return this.#chan.way === this
   }
 
   // ── operations that do not wait ─────────────────────────────────────────────────────────────────────────────
 
-  /** Sends a value if it need not wait, and returns NOTHING. Otherwise returns its copy. Throws like `Chan.send`. */
   put(value: unknown): HeldValue {
     const reserved = this.#reserved(this.#senders, false)
     if (!this.#hasRoom(reserved, 'send')) return hold(this.#core, value)
@@ -124,13 +123,14 @@ export class Port {
     this.#afterPush(outcome)
     return unsent
   }
-  /** Like `put`, but a value that is not sent stays untouched. A `trySend` does not wait for earlier waiters. */
-  offer(value: unknown, call: 'send' | 'trySend'): boolean {
+  /** A `trySend` does not wait for earlier waiters. */
+  offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean {
     const core = this.#core
     const reserved = this.#reserved(this.#senders, call === 'trySend')
     // As in Go, a waiting receiver makes a try succeed even if the buffer is full of values for other waiting receivers.
     const takers = call === 'trySend' ? this.#seats : undefined
-    if (!this.#hasRoom(reserved, call, takers)) return false
+    if (!this.#hasRoom(reserved, call, takers))
+      return this.#chan.way !== this && this.#chan.way.offer(value, call, owner)
     const scratch = this.#rings.outgoing
     if (value instanceof MovedBytes) {
       value.check()
@@ -142,17 +142,17 @@ export class Port {
     else if (value instanceof MovedBytes) value.discard()
     this.#afterPush(outcome)
     if (outcome === 'closed') throw closedError(this.#chan.id, call)
-    return outcome === 'ok'
+    return outcome === 'ok' || (this.#chan.way !== this && this.#chan.way.offer(value, call, owner))
   }
-  #hasRoom(reserved: number, call: 'send' | 'trySend', takers?: Takers): boolean {
-    const room = this.#chan.port === this ? this.ring.room(reserved, takers) : 'blocked'
+  #hasRoom(reserved: number, call: SendCall, takers?: Takers): boolean {
+    const room = this.#chan.way === this ? this.ring.room(reserved, takers) : 'blocked'
     if (room === 'closed') throw closedError(this.#chan.id, call)
-    if (room === 'sealed') this.#chan.leaveRing()
+    if (room === 'sealed') this.#chan.needHome('sealed')
     return room === 'ok'
   }
   #push(scratch: Scratch, reserved: number, takers?: Takers): RingOutcome {
     // The value's getters and codecs may have used the channel.
-    if (this.#chan.port !== this || scratch.refersToShared) return 'sealed'
+    if (this.#chan.way !== this || scratch.refersToShared) return 'sealed'
     const outcome = this.ring.push(scratch, reserved, takers)
     if (outcome !== 'ok') return outcome
     this.#sendsUntilCheck--
@@ -166,32 +166,32 @@ export class Port {
     this.#core.channels.entries.undo()
   }
   #afterPush(outcome: RingOutcome): void {
-    if (this.#chan.port !== this) return
-    if (outcome === 'sealed') this.#chan.leaveRing()
+    if (this.#chan.way !== this) return
+    if (outcome === 'sealed') this.#chan.needHome('sealed')
     else if (this.#seats.mayNeedWaking(RECEIVERS)) this.#wake(this.#receivers, false)
     if (this.#sendsUntilCheck <= 0) this.#checkSenderPlacement()
   }
   #checkSenderPlacement(): void {
     const { proxy } = this.#chan
     this.#sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
-    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) this.#requestHome(proxy)
+    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) this.#requestHome()
   }
   /** Returns false if the home stays for its backlog, as it does without a ring. Those values then outlive this thread. */
-  #requestHome(proxy: Proxy): boolean {
+  #requestHome(): boolean {
     if (this.ring.count > MAX_VALUES_TO_MOVE) return false
-    proxy.requestHome()
+    this.#chan.proxy!.requestHome()
     return true
   }
 
-  /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. */
-  get(isTry: boolean): HeldValue {
-    const reserved = this.#reserved(this.#receivers, isTry)
-    if (this.#chan.port !== this) return NOTHING
-    if (isTry && this.#chan.proxy !== undefined) this.#notePoll(this.#chan.proxy)
+  get(isTry: boolean, isPoll: boolean): HeldValue {
+    const chan = this.#chan
+    const reserved = this.#reserved(this.#receivers, isPoll)
+    if (isPoll && chan.way === this && chan.proxy !== undefined) this.#notePoll()
     const scratch = this.#rings.incoming
-    const outcome = this.ring.pop(scratch, reserved)
-    if (outcome === 'sealed') this.#chan.leaveRing()
-    if (outcome !== 'ok') return outcome === 'closed' ? DRAINED : NOTHING
+    const outcome = chan.way === this ? this.ring.pop(scratch, reserved) : 'blocked'
+    if (outcome === 'sealed') chan.needHome('sealed')
+    if (outcome === 'closed') return DRAINED
+    if (outcome !== 'ok') return chan.way.kind === 'local' ? chan.way.get(isTry, isPoll) : NOTHING
     if (this.ring.receivedInARow === 1) this.#noteReceiver()
     let value = scratch.borrow(this.#core)
     // Serving this thread's waiters may use the scratch again.
@@ -213,12 +213,12 @@ export class Port {
     const { proxy } = this.#chan
     this.#noteReceiver()
     if (proxy === undefined || ++this.#receiveWaits % WAITS_PER_PLACEMENT_CHECK !== 0) return
-    if (belongsToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHome(proxy)
+    if (belongsToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHome()
   }
   /** A thread that polls gets the home. Its tries then stay exact if the ring is sealed, and outlive other workers. */
-  #notePoll(proxy: Proxy): void {
-    proxy.slots.findGauge()?.notePollingPeer()
-    this.#requestHome(proxy)
+  #notePoll(): void {
+    this.#chan.proxy!.slots.findGauge()?.notePollingPeer()
+    this.#requestHome()
   }
   /**
    * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several
@@ -241,7 +241,7 @@ export class Port {
     if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
     this.#checkedDoublings = log2(receivedInARow)
     if (home !== undefined) return home.ringControl!.noteLocalUse(ownInARow)
-    if (belongsToReceiver(this.hold, proxy!.entry) && !this.#requestHome(proxy!)) this.#checkedDoublings = 0
+    if (belongsToReceiver(this.hold, proxy!.entry) && !this.#requestHome()) this.#checkedDoublings = 0
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
@@ -267,36 +267,34 @@ export class Port {
     this.#seats.noteTry(queue.side)
   }
 
-  /** Which operations would not have to wait, as the flags of readiness.ts. */
+  /** Which operations would not have to wait, as the flags of way.ts. */
   get readiness(): number {
     const { ring } = this
     const isDrained = ring.isClosed && ring.count === 0
     return (ring.available(false) && CAN_RECEIVE) | (ring.available(true) && CAN_SEND) | (isDrained ? IS_DRAINED : 0)
   }
 
-  /** Returns 'ok' if this call has closed the channel. */
-  close(): RingOutcome {
+  close(mayBeClosed: boolean): void {
     // A send that was not awaited gets its slot, if there is one, whoever waits elsewhere.
     this.#serve(this.#senders, false)
     // So do the waiting sends of other threads, which only the home can admit before it closes.
     const mayClose = this.#isAttached() && (this.#seats.parkedThreads(SENDERS) === 0 || this.ring.room(0) !== 'ok')
     const outcome = mayClose ? this.ring.close() : 'sealed'
-    if (outcome === 'sealed') this.#chan.leaveRing()
+    if (outcome === 'sealed') this.#chan.needHome(mayClose ? 'sealed' : 'order')
     if (outcome === 'ok') this.settleBoth()
-    return outcome
+    else if (outcome === 'sealed' || !mayBeClosed) this.#chan.wayToHome().close(mayBeClosed)
   }
 
   // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Queues a wait of this thread. Returns false if it must follow earlier ones to the home instead. */
-  tryEnter(wait: Wait): boolean {
+  /** Queues a wait of this thread. It may have to follow earlier ones to the home instead. */
+  enter(wait: Wait): void {
     const queue = wait.sends ? this.#senders : this.#receivers
     if (!queue.hasTried) this.#noteTry(queue)
     if (queue.held !== undefined) queue.held.add(wait)
-    else if (this.#chan.countRemoteWaits(wait.sends) === 0) this.enter(wait, wait.sends)
-    else if (this.ring.available(wait.sends) === 0) return false
+    else if (this.#chan.countRemoteWaits(wait.sends) === 0) this.queue(wait, wait.sends)
+    else if (this.ring.available(wait.sends) === 0) this.#chan.wayToHome().enter(wait)
     else (queue.held = new WaitQueue()).add(wait)
-    return true
   }
   /** Queues the held waits, if the home has answered all waits before them. */
   releaseHeld(): void {
@@ -314,7 +312,7 @@ export class Port {
   get hasHeld(): boolean {
     return (this.#receivers.held ?? this.#senders.held) !== undefined
   }
-  enter(waiter: Waiter, sends: boolean): void {
+  queue(waiter: Waiter, sends: boolean): void {
     this.add(waiter, sends, this.#core.platform.now())
     if (sends) this.#isFeeding = false
     else this.#noteReceiveWait()
@@ -348,7 +346,7 @@ export class Port {
   }
   /** Ends the use of the ring. Returns the waiters, which the seat goes on showing until the home has them all. */
   detach(): { receivers: Waiter[]; senders: Waiter[] } {
-    this.#chan.port = undefined
+    this.#chan.way = this.#chan.wayToHome()
     if (this.#timer !== undefined) this.#core.timers.clear(this.#timer)
     const takeAll = (queue: PortQueue): Waiter[] => {
       if (queue.first !== undefined) this.#rings.parkedQueues--
@@ -391,7 +389,7 @@ export class Port {
       if (hasRivals && this.#seats.hasSeniorBefore(side, waiter.arrival, this.#core.platform.now())) return 'behind'
       const outcome = side === SENDERS ? this.#admit(queue, waiter) : this.#deliver(queue, waiter)
       if (outcome === 'blocked') return obstacle === 'none' ? 'behind' : obstacle
-      if (outcome === 'sealed') this.#chan.leaveRing()
+      if (outcome === 'sealed') this.#chan.needHome('sealed')
       if (outcome === 'claimed') obstacle = outcome
       waiter = outcome === 'claimed' ? waiter.next : queue.first
     }
@@ -509,7 +507,7 @@ export class Port {
 
   /** Handles WAKE. */
   onWake(isBurst: boolean): void {
-    if (this.ring.state === 'sealed') return this.#chan.leaveRing()
+    if (this.ring.state === 'sealed') return this.#chan.needHome('sealed')
     this.#answer(this.#senders, isBurst)
     this.#answer(this.#receivers, isBurst)
     if (this.#senders.hasTried) this.#checkSenderPlacement()
@@ -525,7 +523,7 @@ export class Port {
     if (waitedMs < OVERDUE_AFTER_MS || queue.first !== first || this.ring.available(side === SENDERS) > 0) return
     // A thread that is always late could be overtaken for ever. The home serves its waiter without it.
     first.wasOvertaken = true
-    this.#chan.leaveRing()
+    this.#chan.needHome('overtaken')
   }
   #checkBy(time: number): void {
     if (time === Infinity || !this.#isAttached()) return

@@ -8,8 +8,7 @@
 import { type ChannelKey, REQUEUED } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import type { Chan } from '../channel.ts'
-import type { ChannelEntry } from '../remote/entries.ts'
-import { Gauge } from '../remote/gauge.ts'
+import { Gauge } from './gauge.ts'
 import type { ChannelThread } from '../thread.ts'
 import { Arena } from './arena.ts'
 import { Scratch } from './encoding.ts'
@@ -26,6 +25,16 @@ const SHRINK_AFTER_MS = 10_000
 export type Requeued = [ticket: number, arrival: number][]
 /** What another thread needs in order to find a ring: the address of its seats, and the thread that owns its memory. */
 export type RingLocation = readonly [address: number, owner: number]
+
+/** What rings need of a thread's record of a channel. */
+export interface RingEntry {
+  readonly key: ChannelKey
+  readonly capacity: number
+  readonly homeThread: number
+  readonly epoch: number
+  readonly proxy: { closed: boolean } | undefined
+  ringHold: RingHold | undefined
+}
 
 /** A ring in which this thread holds a seat. It does not refer to the channel, which may be garbage collected first. */
 export class RingHold {
@@ -82,7 +91,7 @@ export class Rings {
   // ── finding rings ───────────────────────────────────────────────────────────────────────────────────────────
 
   /** Creates a ring that no other thread knows yet. Returns undefined if the arena is full. */
-  create({ key, capacity }: ChannelEntry, cells: number): RingHold | undefined {
+  create({ key, capacity }: RingEntry, cells: number): RingHold | undefined {
     const { thread, threads } = this.#core.platform
     const ring = Ring.create(this.arena, capacity, cells)
     const id = (this.#lastRingId = (this.#lastRingId % 0x7fff_ffff) + 1)
@@ -92,43 +101,43 @@ export class Rings {
     return undefined
   }
   /** Gives a channel a port to the ring that its gauge lists. Returns undefined if there is none that it can use. */
-  join(chan: Chan, entry: ChannelEntry, gauge: Gauge): Port | undefined {
+  join(chan: Chan, entry: RingEntry, gauge: Gauge): Port | undefined {
     this.retireHoldOf(entry)
     entry.ringHold = this.#withListed(entry, gauge, hold => {
       if (hold.ring.state !== 'sealed' && hold.seats.tryTake()) return hold
       this.#seal(entry, hold)
       return undefined
     })
-    return (chan.port = entry.ringHold && new Port(chan, this, entry.ringHold))
+    return entry.ringHold && (chan.way = new Port(chan, this, entry.ringHold))
   }
   /** Gives a home that has just arrived a port to its ring, in which this thread has had a seat before. */
-  rejoin(chan: Chan, entry: ChannelEntry, location: RingLocation): Port {
+  rejoin(chan: Chan, entry: RingEntry, location: RingLocation): Port {
     const hold = this.#holdAt(entry, location)
     this.retireHoldOf(entry)
     hold.seats.tryTake()
-    return (chan.port = new Port(chan, this, hold))
+    return (chan.way = new Port(chan, this, hold))
   }
-  #holdAt({ key, capacity }: ChannelEntry, [address, owner]: RingLocation): RingHold {
+  #holdAt({ key, capacity }: RingEntry, [address, owner]: RingLocation): RingHold {
     const seats = new Seats(this.arena, address)
     return new RingHold(key, new Ring(this.arena, seats.ringAddress, capacity), seats, owner)
   }
   /** Seals the ring that a gauge lists, so that the gauge counts all slots. Returns the number of its values. */
-  sealListed(entry: ChannelEntry, gauge: Gauge): number {
+  sealListed(entry: RingEntry, gauge: Gauge): number {
     return this.#withListed(entry, gauge, hold => (this.#seal(entry, hold) ? Infinity : hold.ring.count)) ?? 0
   }
   /** Returns true if the ring is closed, too. */
-  #seal(entry: ChannelEntry, { ring, seats }: RingHold): boolean {
+  #seal(entry: RingEntry, { ring, seats }: RingHold): boolean {
     if (ring.seal()) this.reportLeft(entry, seats.ringId, this.#core.platform.thread, [])
     return ring.isClosed && (entry.proxy!.closed = true)
   }
   /** Tells the home that `thread` has left a sealed ring. The notice takes the route of that thread's other frames. */
-  reportLeft({ key, homeThread }: ChannelEntry, ringId: number, thread: number, requeued: Requeued): void {
+  reportLeft({ key, homeThread }: RingEntry, ringId: number, thread: number, requeued: Requeued): void {
     const { channels, peers, platform } = this.#core
     const isInProcess = homeThread >= 0 && homeThread < FIRST_REMOTE_THREAD && homeThread !== platform.thread
     if (isInProcess && !peers.hasLost(homeThread))
       channels.sendToPeer(homeThread, key, REQUEUED, ringId, thread, 0, requeued)
   }
-  #withListed<T>(entry: ChannelEntry, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
+  #withListed<T>(entry: RingEntry, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
     const { arena } = this
     const { key } = entry
     const address = gauge.ringOf(key)
@@ -205,7 +214,7 @@ export class Rings {
       const { known: chan, ringHold } = entry
       const dropped = ringHold?.seats.home === thread ? this.#abandon(ringHold) : 0
       if (!phase.isStoppingAll) for (let left = dropped; left > 0; left--) chan?.dropped('lost')
-      chan?.leaveRing()
+      chan?.needHome('threadEnded')
       chan?.home?.ringControl?.stopAwaiting(thread)
       this.retireHoldOf(entry)
     }
@@ -219,7 +228,7 @@ export class Rings {
     return ring.abandon()
   }
   /** Gives up the ring that this thread has joined, if any. Its channel may have been garbage collected. */
-  retireHoldOf(entry: ChannelEntry): void {
+  retireHoldOf(entry: RingEntry): void {
     if (entry.ringHold !== undefined) this.retire(entry.ringHold)
     entry.ringHold = undefined
   }

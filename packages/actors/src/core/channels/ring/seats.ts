@@ -5,7 +5,7 @@
 // - A thread parks, and then checks the ring. Its partner changes the ring, and then checks the seats. All these accesses
 //   are atomic, so at least one of the two sees the other.
 // - A terminated thread can leave its seat in any state. So the end of a thread seals all rings (rings.ts).
-import { MIN_RECEIVER_CHANGES } from '../moves/placement.ts'
+import { MIN_RECEIVER_CHANGES } from '../placement.ts'
 import type { Arena } from './arena.ts'
 
 export type Side = typeof RECEIVERS | typeof SENDERS

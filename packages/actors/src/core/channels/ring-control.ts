@@ -1,26 +1,26 @@
 // Moves a channel's buffer between its home and a ring in shared memory. The home does both, and a peer only leaves.
 //
-// A channel has a ring from the moment that its first end leaves its thread. Any thread seals the ring for what only the
-// home can do: serve another node, hold a large value, fail, or handle the end of a thread. The home then takes the
-// values back, and opens a new ring as soon as it can. It does not if its own thread is the channel's only user.
+// A channel has a ring from the moment that its first end leaves its thread, unless way-choice.ts decides otherwise. Any
+// thread can seal the ring. The home then takes the values back, and opens a new ring as soon as it may.
 // A ring stays open while the home moves between its threads, and they keep their ports.
 //
 // Invariants:
 // - While a ring is open, the home has no values, waiters, credit or loans, and the gauge counts no slot.
 // - The waiters of a sealed ring queue at the home again. The home serves none until all have, or their threads are
 //   overdue, and then restores their order of arrival.
-import { WAKE } from '../../frames/channel-frame.ts'
-import { FIRST_REMOTE_THREAD } from '../../platform.ts'
-import { Alarm } from '../../timers.ts'
-import type { Chan } from '../channel.ts'
-import type { Home } from '../home.ts'
-import { MAX_VALUES_TO_MOVE } from '../moves/placement.ts'
-import { encoded } from '../packed-value.ts'
-import { Carrier, retain } from '../value.ts'
-import type { Wait, WaitQueue } from '../waiter.ts'
-import { Port } from './port.ts'
-import type { Requeued, RingHold, RingLocation, Rings } from './rings.ts'
-import { OVERDUE_AFTER_MS, RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './seats.ts'
+import { WAKE } from '../frames/channel-frame.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { Alarm } from '../timers.ts'
+import type { Chan } from './channel.ts'
+import type { Home } from './home.ts'
+import { MAX_VALUES_TO_MOVE } from './placement.ts'
+import { encoded } from './packed-value.ts'
+import { Carrier, retain } from './value.ts'
+import type { Wait, WaitQueue } from './waiter.ts'
+import { chooseWay, type HomeReason } from './way-choice.ts'
+import { Port } from './ring/port.ts'
+import type { Requeued, RingHold, RingLocation, Rings } from './ring/rings.ts'
+import { OVERDUE_AFTER_MS, RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
 
 /** A ring starts with at most this many cells, and one that is outgrown is followed by one with GROWTH times as many. */
 const FIRST_CELLS = 1024
@@ -90,16 +90,22 @@ export class RingControl {
 
   #canOpen(): boolean {
     const home = this.#home
-    const { chan, peers, state } = home
-    if (home.ringControl !== this || chan.port !== undefined || this.#misfits > 0) return false
-    if (peers!.all.some(({ thread, early }) => thread >= FIRST_REMOTE_THREAD || Boolean(early?.size))) return false
-    if (state === 'closing') return false
-    if (home.pauses > 0 || home.loans !== undefined || peers!.hasOwnFramesInTransit || peers!.placement.leaving)
-      return false
-    if (home.noSender ?? home.noReceiver ?? chan.broken ?? home.core.channels.closed) return false
-    if (peers!.departedSides | peers!.doubtedSides | peers!.strayEnds || home.room!.isInexact) return false
-    if (chan.stream?.needsHome === true || chan.producerError !== undefined) return false
-    return home.senders.first?.wasOvertaken !== true && home.receivers.first?.wasOvertaken !== true
+    const { chan, senders, receivers } = home
+    if (home.ringControl !== this || chan.way.kind === 'ring') return false
+    const peers = home.peers!
+    const hasEarlyFrames = peers.all.some(({ early }) => Boolean(early?.size))
+    const hasDoubts = (peers.departedSides | peers.doubtedSides | peers.strayEnds) !== 0 || home.room!.isInexact
+    const error = home.noSender ?? home.noReceiver ?? chan.broken ?? chan.producerError
+    const way = chooseWay('home', [
+      this.#misfits > 0 && 'misfit',
+      peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
+      (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
+      (home.pauses > 0 || home.loans !== undefined) && 'returnedValue',
+      (peers.placement.leaving || home.core.channels.closed !== undefined) && 'leaving',
+      (error !== undefined || hasDoubts || chan.stream?.needsHome === true) && 'failure',
+      (senders.first?.wasOvertaken === true || receivers.first?.wasOvertaken === true) && 'overtaken',
+    ])
+    return way === 'ring'
   }
   /** Returns true if the channel has a ring afterwards. */
   tryOpen(): boolean {
@@ -145,7 +151,7 @@ export class RingControl {
     while (buffer.count > 0) buffer.shift()
     room!.publish()
     this.#watch(hold)
-    const port = (chan.port = new Port(chan, this.#rings, hold))
+    const port = (chan.way = new Port(chan, this.#rings, hold))
     const since = core.platform.now() - SENIOR_AFTER_MS
     for (const waiter of receivers.takeAll()) port.add(waiter, false, since)
     for (const waiter of senders.takeAll()) port.add(waiter, true, since)
@@ -154,7 +160,7 @@ export class RingControl {
   }
   #watch(hold: RingHold): void {
     const { chan } = this.#home
-    if (hold.ring.cells > FIRST_CELLS) hold.shrink = () => chan.leaveRing()
+    if (hold.ring.cells > FIRST_CELLS) hold.shrink = () => chan.needHome('oversized')
     this.#rings.sweepLater(hold)
   }
   #delayNext(): void {
@@ -196,7 +202,8 @@ export class RingControl {
     this.#watch(hold)
     // Nobody has taken the values back if a thread has ended during the move.
     const hasLostThread = hold.seats.threads.some(thread => core.peers.hasLost(thread))
-    if (!wasInUse || hasLostThread || hold.ring.state === 'sealed') chan.leaveRing()
+    if (hasLostThread) chan.needHome('threadEnded')
+    else if (!wasInUse || hold.ring.state === 'sealed') chan.needHome('sealed')
   }
 
   // ── taking back ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -206,7 +213,7 @@ export class RingControl {
     if (valuesInARow < this.#localValuesToSeal || this.#home.room!.gauge!.hasPollingPeer) return
     this.#localValuesToSeal *= 2
     this.#isWanted = false
-    this.#home.chan.leaveRing()
+    this.#home.chan.needHome('localUse')
   }
   /** Seals the ring, and moves its values and this thread's waiters to the home. */
   takeBack(port: Port): void {
@@ -270,7 +277,7 @@ export class RingControl {
   /** Handles REQUEUED. */
   onRequeued(thread: number, ringId: number, requeued: Requeued): void {
     const { chan, peers } = this.#home
-    if (chan.port?.hold.seats.ringId === ringId) chan.leaveRing()
+    if (chan.port?.hold.seats.ringId === ringId) chan.needHome('sealed')
     if (this.#awaited === undefined) return
     for (const [ticket, arrival] of requeued) {
       const waiter = peers!.waiters.get(thread, ticket)
@@ -311,8 +318,11 @@ function sortByArrival(queue: WaitQueue): void {
   for (const waiter of [...early.toSorted((a, b) => (a.arrival! - b.arrival!) | 0), ...late]) queue.add(waiter)
 }
 
+export function applyReason(chan: Chan, port: Port, reason: HomeReason): void {
+  if (chooseWay('ring', [reason]) === 'home') leaveRing(chan, port)
+}
 /** Seals a channel's ring. The home takes its values back, and any other thread sends its waits to the home. */
-export function leaveRing(chan: Chan, port: Port): void {
+function leaveRing(chan: Chan, port: Port): void {
   if (chan.home !== undefined) return chan.home.ringControl!.takeBack(port)
   const { core, proxy } = chan
   const { ring, seats } = port.hold

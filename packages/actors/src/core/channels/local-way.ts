@@ -1,0 +1,77 @@
+// The operations of the thread that has a channel's home, while the buffer is in that thread's own memory.
+import type { Cell } from '../turns/cell.ts'
+import type { Chan } from './channel.ts'
+import { closedError } from './errors.ts'
+import type { Home } from './home.ts'
+import { recordSentTo } from './remote/send-order.ts'
+import { type HeldValue, hold, offer, takeOffered } from './value.ts'
+import type { Wait } from './waiter.ts'
+import { NOTHING, type SendCall, type Way } from './way.ts'
+
+export class LocalWay implements Way<Wait> {
+  readonly kind = 'local'
+  readonly #chan: Chan
+  readonly #home: Home
+  constructor(home: Home) {
+    this.#chan = home.chan
+    this.#home = home
+  }
+
+  put(value: unknown): HeldValue {
+    const chan = this.#chan
+    if (this.#home.state !== 'open' || chan.isClosing) throw closedError(chan.id, 'send')
+    const held = hold(chan.core, value)
+    return this.#place(held, 'send') ? NOTHING : held
+  }
+  offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean {
+    const home = this.#home
+    const { core, key } = this.#chan
+    this.#chan.checkOpen(call)
+    if (key !== undefined && owner !== undefined) recordSentTo(core.channels, owner, key)
+    if (call === 'trySend') home.room?.gauge?.markPolled()
+    if (!home.blocked) return this.#place(offer(core, value), call)
+    home.peers?.revoke()
+    return false
+  }
+  /** Sends a value without waiting. Checks again that the channel is open, as copying the value may have run user code. */
+  #place(held: HeldValue, call: SendCall): boolean {
+    const chan = this.#chan
+    const home = this.#home
+    // A channel that no other thread knows is open if its home says so.
+    if (home.state !== 'open' || (chan.key ?? chan.broken) !== undefined) chan.checkOpen(call)
+    if (chan.way !== this) chan.needHome('order') // a getter may have sent an end of this channel
+    home.sent++
+    home.noSender = undefined
+    if (home.peers?.hasOwnFramesInTransit !== true) return home.place(held, false, call === 'trySend')
+    // The channel has just moved here. Do not overtake values that this thread sent to its previous thread.
+    if (call === 'send' || !home.reserve()) return false
+    const taken = takeOffered(held)
+    home.peers.afterOwnFrames(() => (chan.broken === undefined ? home.redeem(taken) : chan.dropped('lost')))
+    return true
+  }
+
+  get(isTry: boolean, isPoll: boolean): HeldValue {
+    const home = this.#home
+    home.received++
+    home.noReceiver = undefined
+    return home.get(isTry, isPoll)
+  }
+
+  enter(wait: Wait): void {
+    const home = this.#home
+    // The client that streamed from this channel has left.
+    const readerLeft = wait.sends ? this.#chan.stream?.sendError : undefined
+    if (readerLeft !== undefined) return wait.abandon(readerLeft)
+    if (home.peers?.hasOwnFramesInTransit === true && wait.sends)
+      return home.peers.afterOwnFrames(() => this.#chan.enter(wait))
+    home.enter(wait, wait.sends)
+  }
+
+  close(): void {
+    const home = this.#home
+    this.#chan.checkOpen('close')
+    if (home.peers?.hasOwnFramesInTransit !== true) return home.closeAfterSenders()
+    this.#chan.isClosing = true
+    home.peers.afterOwnFrames(() => home.close())
+  }
+}

@@ -1,0 +1,32 @@
+// The interface of the three ways that a thread's operations on a channel can take: a queue on this thread (local-way.ts), a
+// ring in shared memory (ring/port.ts), or a home on another thread (remote/remote-way.ts).
+//
+// Invariant: any call can change the channel's way. The old way then passes the operation on, or lets it wait.
+import type { Cell } from '../turns/cell.ts'
+
+/** The result of `get` when no value is available now, and of `put` when no value is left to wait with. */
+export const NOTHING: unique symbol = Symbol('nothing')
+/** The result of `get` when the channel is closed and drained. */
+export const DRAINED: unique symbol = Symbol('drained')
+
+// The flags of readiness: which operations would not have to wait.
+export const CAN_RECEIVE = 1
+export const CAN_SEND = 2
+/** The channel is closed and empty, which is final unless a stopped receiver returns a value. */
+export const IS_DRAINED = 4
+
+export type SendCall = 'send' | 'trySend'
+
+export interface Way<Wait> {
+  readonly kind: 'local' | 'ring' | 'remote'
+  /** Sends a value if it need not wait, and returns NOTHING. Otherwise returns the value to queue. */
+  put(value: unknown, owner: Cell | undefined): unknown
+  /** Like `put`, but returns whether it has sent, and a value that is not sent stays untouched. */
+  offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean
+  /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. A poll is a try that cannot wait. */
+  get(isTry: boolean, isPoll: boolean): unknown
+  /** Queues a blocked send or receive. Throws NotSendable. */
+  enter(wait: Wait): void
+  /** `mayBeClosed`: another thread may be closing the channel too, which is then no mistake. */
+  close(mayBeClosed: boolean): void
+}
