@@ -22,6 +22,7 @@ import type { Method } from '../core/behaviors/protocol.ts'
 import { grantsLeases } from '../core/behaviors/traits.ts'
 import { ActorStopped, InvalidCall, MailboxFull, describeValue } from '../core/errors.ts'
 import { ROUTER_TOKEN } from '../core/feeds/thread.ts'
+import { isPerNode } from '../core/supervision/work-rules.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { checkChoice, checkOption } from '../core/option-checks.ts'
 import { slotOf } from '../core/groups/key-slot.ts'
@@ -138,7 +139,9 @@ interface RouterOptions {
 
 const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), 'pool', (inner, { size, strategy }) => {
   const { handlers, options, mailbox } = inner as unknown as BehaviorValue
-  const member = poolMember(inner, { reports: strategy === 'leastBusy' })
+  const reports = strategy === 'leastBusy'
+  const [member, pinnedMember] = [poolMember(inner, { reports }), poolMember(inner, { reports, isPinned: true })]
+  const memberOf = (ctx: RouterContext): AnyBehavior => (isPerNode(receiver(ctx).cell!) ? pinnedMember : member)
   const methods = Object.entries(handlers)
   const isForwarded = new Set(Object.keys(handlers))
   // A behavior with mailbox rules has chosen its own overflow policy, so only `ready()` waits for its members.
@@ -153,7 +156,8 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
     state: (init?: unknown): RouterState => {
       return { init, members: [], slots: new Map(), firstThread: 0, lastSlot: -1, failures: [], isRefreshDue: false }
     },
-    started: (ctx: RouterContext) => (ctx.state.members.length > 0 ? undefined : startMembers(ctx, member, size)),
+    started: (ctx: RouterContext) =>
+      ctx.state.members.length > 0 ? undefined : startMembers(ctx, memberOf(ctx), size),
     upgrade: (_version: number, state: RouterState) => state,
     handlers: {
       ...Object.fromEntries(
@@ -167,7 +171,7 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
         if (request === 'ready') return membersReady(ctx)
         return request === undefined ? refresh(ctx) : serveBroadcast(ctx, strategy, request)
       },
-      [ENDED]: (ctx: RouterContext, slot: number, ended: Ended) => replaceMember(ctx, member, slot, ended),
+      [ENDED]: (ctx: RouterContext, slot: number, ended: Ended) => replaceMember(ctx, memberOf(ctx), slot, ended),
     },
     options: {
       ...Object.fromEntries(methods.map(([method]) => [method, routerRules(options?.[method])])),
@@ -216,7 +220,7 @@ function spawnMember(ctx: RouterContext, behavior: AnyBehavior, slot: number): v
   const { state } = ctx
   const threads = hostThreads(ctx)
   const on = { thread: threads[(state.firstThread + slot) % threads.length]! }
-  const ref = ctx.spawn(behavior, state.init, { on, pinned: false }) as Member['ref']
+  const ref = ctx.spawn(behavior, state.init, { on, pinned: isPerNode(receiver(ctx).cell!) }) as Member['ref']
   state.members[slot] = {
     ref,
     backlog: 0,

@@ -37,15 +37,16 @@ export interface StaysInside<T> {
 export interface SaysNotWhichKeys {
   readonly 'add key: user.key(u => u.id), or enter: a handler that refuses strangers, or allKeys: true': never
 }
+/** A `perNode` ref has `at` too, but its door leads to one actor: that of the gateway's node. */
+type Group = Keyed<any> & { readonly id?: undefined }
 /** The options of which a door on a group needs one. */
-type KeyGuard<T, Allow, Key, Enter, AllKeys> =
-  T extends Keyed<any>
-    ? [Allow] extends [typeof anyone]
-      ? unknown
-      : [Key, Enter, AllKeys] extends [undefined, undefined, false]
-        ? SaysNotWhichKeys
-        : unknown
-    : unknown
+type KeyGuard<T, Allow, Key, Enter, AllKeys> = T extends Group
+  ? [Allow] extends [typeof anyone]
+    ? unknown
+    : [Key, Enter, AllKeys] extends [undefined, undefined, false]
+      ? SaysNotWhichKeys
+      : unknown
+  : unknown
 type SignalsIn<H> = H extends { readonly signal: { readonly '~signals': infer Names } } ? Names & string : never
 /** Makes `signals` a required option of a door that exposes the `signal` of a workflow. */
 type SignalGuard<H, C> = 'signal' extends C
@@ -178,7 +179,7 @@ export function door<
   { readonly [M in keyof Pick<H, R | C>]: (...args: OnlySignals<H[M], ClientArguments<H[M]>, S>) => ClientReply<H[M]> },
   R,
   { readonly [N in keyof E]: E[N] extends EventKind<infer D> ? D : never },
-  T extends Keyed<any> ? (K extends KeyRule ? 'one' : 'keyed') : 'one'
+  T extends Group ? (K extends KeyRule ? 'one' : 'keyed') : 'one'
 > {
   return new OpenDoor(to, options as unknown as Options) as never
 }

@@ -114,6 +114,10 @@ export class RoutedRef extends ActorRef {
   override bound(owner: LiveActor | undefined, limits = this.limits): RoutedRef {
     return new RoutedRef(this.group, this.protocol, this.key, owner, limits)
   }
+  /** Returns the ref of another key, with the same options. Only the type of a `perNode` ref shows this method. */
+  at(key: string): RoutedRef {
+    return new KeyedRefs(this.group, this.protocol, this.owner).at(key).bound(this.owner, this.limits)
+  }
   /**
    * Returns the router or proxy for a message whose arguments begin with the key. In nested groups (such as a sharded
    * key that is replicated), `ctx.self` points at the inner group, and would overtake messages sent through

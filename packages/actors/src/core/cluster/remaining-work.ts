@@ -5,9 +5,10 @@
 // running.
 import { isStillRead } from '../channels/moves/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { cutGoroutine, cutLeftWork, cutTurns, overtimeMs, reportCut } from '../supervision/cuts.ts'
+import { cutGoroutine, cutLeftWork, cutTurns, overtimeMs, ownerOf, reportCut } from '../supervision/cuts.ts'
 import type { Round } from '../supervision/emptying.ts'
 import { awaitsTimer, warnOfDropped } from '../supervision/standing-work.ts'
+import { threadOf } from '../supervision/thread.ts'
 import { type RemainingKind, roleOf, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
@@ -92,7 +93,8 @@ export class RemainingWork {
     for (const cell of round.wait.concat(round['ask to end'], round.move)) {
       if (isAwaitedKey(cell, this.#order.cutAt)) yield 'service'
       // A transaction that has begun during the drain is awaited like a message.
-      if (isAtWork(cell)) for (const kind of kindsOf(cell)) yield kind === 'transaction' ? 'service' : kind
+      if (isAtWork(cell) && !(this.#order.stage === 'leave' && awaitsShutdown(cell)))
+        for (const kind of kindsOf(cell)) yield kind === 'transaction' ? 'service' : kind
     }
     if ([...asks].some(({ isRelay }) => isRelay)) yield 'service'
     if ([...channels.entries].some(isStillRead)) yield 'service'
@@ -117,6 +119,20 @@ export class RemainingWork {
 /** True for a supervised goroutine that finishes its job here. Its channels can move only when it has ended. */
 function followsMovedActor({ core, extra, parent }: Cell): boolean {
   return extra?.run?.supervised !== undefined && (core.directory.at(parent!)?.status ?? 'moved') === 'moved'
+}
+
+/**
+ * True for a goroutine whose actor is still on this node, as a pinned one is. Only the shutdown after the first drain of a
+ * leave asks it to end, so that drain must not wait for it. The last drain does.
+ */
+function awaitsShutdown(cell: Cell): boolean {
+  const run = cell.extra?.run
+  if (run === undefined || run.successor !== undefined || (run.owner ?? cell.parent) === undefined) return false
+  const { routes, directory } = threadOf(cell)
+  const owner = routes.of(ownerOf(cell))
+  const actor = directory.at(owner)
+  if (actor !== undefined) return actor.status !== 'moved' && roleOf(actor) !== 'actor'
+  return routes.threadIdOf(owner) < FIRST_REMOTE_THREAD
 }
 
 /** A key that cannot move gets the time to handle its messages, and the timers that those have set. */

@@ -286,8 +286,13 @@ export class Revival {
     else core.checkpoints.placed(cell)
     if (keys.length > 0) core.checkpoints.reviveKeys(cell, keys)
     if (move?.[0] === 'committed' && more.name !== undefined) core.names.moved(more.name, address, platform.thread)
-    // The actor of a key stops unless its host still knows it, or the key would get a second one.
-    if (more.as !== undefined) this.onEnd.push(() => core.calls.orphaned(cell.parent!, cell))
+    // The actor of a key stops unless its host still knows it, or the key would get a second one. Any child stops if its
+    // parent has not come back.
+    const hasEnded = (parent: Address): boolean => parent.present === undefined && !!core.unreachable(parent)
+    if (cell.parent !== undefined)
+      this.onEnd.push(() => {
+        if (more.as !== undefined || hasEnded(routes.of(cell.parent!))) core.calls.orphaned(cell.parent!, cell)
+      })
     core.emit('revived', { actor: address.id, checkpoint: hasState })
     life.revive(cell, hasState)
   }

@@ -4,6 +4,7 @@
 // - Such an actor starts no turn unless this node holds leases from a majority. No node is declared down before those
 //   expire.
 // - The clock is checked before each turn, so this also holds after a pause of the process. A running turn continues.
+import { isPerNode } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { GroupThread } from './thread.ts'
 
@@ -23,7 +24,7 @@ export class LeaseGate {
 
   /** Makes an actor start turns only while its node holds leases from a majority, from now on and after any move. */
   bind(cell: Cell): void {
-    if (this.#core.platform.leased === undefined) return
+    if (this.#core.platform.leased === undefined || isPerNode(cell)) return // no other node takes its place
     cell.ensureExtra().leased = cell.ensureExtra().attention = true
   }
   /** True if the actor may start a turn now. Otherwise it is scheduled again when the leases are back. */

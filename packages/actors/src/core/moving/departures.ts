@@ -41,6 +41,7 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { withoutHandlers } from '../behaviors/succession.ts'
 import { cutContext } from '../supervision/cuts.ts'
 import { DEFAULT_WORK_LIMIT_MS, endSettling, isSettling, settle, workLimitOf } from '../supervision/settling.ts'
+import { isPerNode } from '../supervision/work-rules.ts'
 import { canTransferWork, transferWork } from '../turns/work/kept-work.ts'
 import { hasWorkUnderWay } from '../turns/work/under-way.ts'
 import { setStatus } from '../turns/status.ts'
@@ -97,6 +98,7 @@ export class Departures {
    */
   async move({ id }: Address, cell: Cell | undefined, to: number, until: number, mayBeShard = true): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
+    if (isPerNode(cell)) throw moveFailure(cell.address, 'pinned', 'it is the actor of its node, by perNode')
     cell.pinned ??= true
     const now = this.#core.platform.now()
     // Where a drain or an upgrade empties a key's thread, that sets the limit.

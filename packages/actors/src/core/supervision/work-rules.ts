@@ -1,5 +1,6 @@
 // What becomes of each role of an actor when its thread is emptied (emptying.ts), and of each kind of work under way
 // when its actor or its node goes. docs/actors/moving.md shows users the second table.
+import { traitsOf } from '../behaviors/traits.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { WorkKind } from '../turns/work/under-way.ts'
@@ -22,12 +23,18 @@ const ACTIONS: Readonly<Record<Role, Readonly<Record<Operation, Action>>>> = {
   proxy:         { drain: 'stay',      leave: 'stay',       upgrade: 'stay',       'in place': 'move',      jobs: 'stay',       retire: 'stay' },
 }
 
-export function roleOf({ extra }: Cell): Role {
+/** True for the actor of a `perNode` group. It follows from the parent, so it also holds after an upgrade or a revival. */
+export function isPerNode({ parent }: Pick<Cell, 'parent'>): boolean {
+  return parent !== undefined && traitsOf(parent.protocol)?.pinsChildren === true
+}
+
+export function roleOf(cell: Cell): Role {
+  const { extra } = cell
   if (extra?.run !== undefined) return 'goroutine'
   if (extra?.group !== undefined) return 'proxy'
   if (extra?.handover !== undefined) return 'pinned host'
-  if (extra?.resident !== true) return 'actor'
-  return extra.as === undefined ? 'service' : 'pinned key'
+  if (extra?.resident !== true) return isPerNode(cell) ? 'service' : 'actor'
+  return extra.as === undefined || isPerNode(cell) ? 'service' : 'pinned key'
 }
 
 /** A goroutine is asked to end only if its successor waits elsewhere, or if it is supervised and its system ends. */

@@ -5,6 +5,7 @@
 // - Their number grows with the square root of that activity: a short test gets some, and a long one stays cheap.
 // - The nodes that leave are guests that the disturber has added. The test's own nodes stay, as it holds their systems.
 // - A disturbance is an ordinary operation, with the default deadline. It does nothing that production could not do.
+import { isPerNode } from '../../core/supervision/work-rules.ts'
 import { node } from '../../api/scope.ts'
 import { checkOptions } from '../../client/check-options.ts'
 import type { Address } from '../../core/actors/address.ts'
@@ -100,8 +101,9 @@ export class Disturber {
     if (evictions && cell.extra?.as !== undefined && (!moves || random.below(2) === 0)) this.#evict(cell)
     else if (moves) this.#move(cell)
   }
-  #canDisturb({ address, status, extra }: Cell): boolean {
-    if (status !== 'running' || !isUsersActor(address) || this.#pinned.has(address.id)) return false
+  #canDisturb(cell: Cell): boolean {
+    const { address, status, extra } = cell
+    if (status !== 'running' || !isUsersActor(address) || this.#pinned.has(address.id) || isPerNode(cell)) return false
     return extra === undefined || !(extra.run || extra.moving || extra.resident || extra.group || extra.recorded)
   }
   #fail(error: unknown): void {

@@ -1,4 +1,5 @@
 // The control calls that stop and watch actors, and link children to their parents.
+import { isPerNode } from '../../supervision/work-rules.ts'
 import { lostTree } from '../../cluster/left-behind.ts'
 import type { ActorRef } from '../../actors/ref.ts'
 import type { TroupeError } from '../../errors.ts'
@@ -60,7 +61,8 @@ export const supervisionCalls = {
    */
   orphaned: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
-    if (isAlive(cell) && cell.extra?.revivedFresh !== true)
+    // The host of a `perNode` group looks for its revived actor by itself.
+    if (isAlive(cell) && (cell.extra?.revivedFresh !== true || isPerNode({ parent: cell.address })))
       (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
   }),

@@ -1,0 +1,167 @@
+// The host of a `perNode` group on one node. It keeps the node's actor running, forwards messages to it, and starts
+// hosts on the other nodes that have the behavior.
+//
+// Invariants:
+// - A node has at most one host of a group, as its registered name has the node's id.
+// - While the actor ends, messages wait here in order. They go to the next actor.
+import { type AnyBehavior, behavior, type Context, type Timer } from '../../api/behavior.ts'
+import type { AnyRef } from '../../api/ref.ts'
+import { ActorRef } from '../../core/actors/ref.ts'
+import { FLUSH } from '../../core/behaviors/built-in.ts'
+import { type BehaviorValue, source } from '../../core/behaviors/definition.ts'
+import { addTraits, type AllTraits } from '../../core/behaviors/traits.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
+import { threadOf } from '../../core/supervision/thread.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import { receiver, type Sends } from '../host.ts'
+import { keyed } from '../hosted.ts'
+import { localCell } from '../keys/local-actor.ts'
+import { findOrSpawn } from '../nodes/find-or-spawn.ts'
+import { keyGate } from '../overload/key-gate.ts'
+import { moduleAt } from '../pool-member.ts'
+import { behaviorNamed, type BehaviorNames, spawnRoot } from '../recording/recorded.ts'
+import { retryLog } from '../retry.ts'
+import { handOver } from '../routing/hand-over.ts'
+import { pinToNode, sites } from '../routing/routing.ts'
+import { turnAway } from '../routing/turn-away.ts'
+import { threadScope } from '../thread-scope.ts'
+import { isEqualValue } from '../values.ts'
+import { canHost, hasImported, hostName, NODE_HOST, nodeProxy } from './node-proxy.ts'
+
+/** What a host is spawned with. Sent between nodes: the field names are fixed. */
+export interface NodeSettings {
+  readonly group: string
+  readonly names: BehaviorNames
+  readonly init: unknown
+}
+interface State {
+  readonly settings: NodeSettings
+  actor: AnyRef | undefined
+  isEnding: boolean
+  /** True once this node's own program has spawned the group. */
+  isClaimed: boolean
+  inviteTimer?: Timer
+}
+type Ctx = Context<State, 'ended' | 'restart' | 'invite'>
+
+/** The delay before an actor that has ended starts again without a message, and before an invitation is repeated. */
+const RETRY_DELAY_MS = 1_000
+const REVIVAL_POLL_MS = 5
+
+/** By the state of a host: its actor's behavior, which is no plain data. */
+const behaviors = new WeakMap<State, AnyBehavior>()
+
+export const nodeHost = behavior(moduleAt(import.meta), {
+  name: NODE_HOST,
+  state: (settings: NodeSettings): State => ({ settings, actor: undefined, isEnding: false, isClaimed: false }),
+  async started(ctx, why) {
+    pinToNode(ctx)
+    behaviors.set(ctx.state, await behaviorNamed(ctx, ctx.state.settings.names))
+    if (why === 'revived' || why === 'restarted') await adoptRevivedActor(ctx)
+    const actor = why === 'moved' ? undefined : ensureActor(ctx)
+    if (why === 'spawned' && actor !== undefined) await startOf(localCell(ctx, actor)!)
+    sites(ctx, 'invite')
+    ctx.after(0, 'invite')
+  },
+  handlers: {
+    route(ctx, node: string, method: string, ...args: unknown[]): void {
+      const gate = keyGate(ctx, ctx.state.settings.group)
+      if (method === FLUSH || gate.trySpill(ctx, node)) return
+      if (ctx.state.isEnding) return gate.hold(ctx, node)
+      const actor = ensureActor(ctx)
+      return actor === undefined ? turnAway(ctx) : handOver(ctx, actor, method, args)
+    },
+    /** The message is held until the actor has ended. Its second turn finds no actor, and replies. */
+    stopKey(ctx, node: string, drain: boolean): void {
+      const { state } = ctx
+      const gate = keyGate(ctx, state.settings.group)
+      if (gate.trySpill(ctx, node) || state.actor === undefined) return
+      if (!state.isEnding) state.actor.stop({ drain }).catch(() => {})
+      state.isEnding = true
+      gate.hold(ctx, node)
+    },
+    ended(ctx): void {
+      ctx.state.actor = undefined
+      ctx.state.isEnding = false
+      keyGate(ctx, ctx.state.settings.group).release(sites(ctx)[0]!.name)
+      ctx.after(RETRY_DELAY_MS, 'restart')
+    },
+    restart: (ctx): void => void ensureActor(ctx),
+    /** Compares the settings of a spawn on this node with the host's. `taken`: an earlier spawn here had other ones. */
+    claim(ctx, settings: NodeSettings): 'same' | 'other' | 'taken' {
+      if (!isEqualValue(ctx, settings, ctx.state.settings)) return ctx.state.isClaimed ? 'taken' : 'other'
+      ctx.state.isClaimed = true
+      return 'same'
+    },
+    invite(ctx): void {
+      const { settings } = ctx.state
+      const [retries, task] = [retryLog(ctx), `start '${settings.group}' on all nodes`]
+      const { core, cell } = receiver(ctx)
+      // Not a turn or a pipe, for which a leave would wait while another node is unreachable.
+      inviteNodes(threadScope(core), settings).then(
+        () => retries.succeeded(task),
+        (error: unknown) => {
+          if (cell!.status !== 'running' || core.phase.isLeaving || core.phase.isStopping) return
+          retries.failed(task, error)
+          ctx.cancel(ctx.state.inviteTimer)
+          ctx.state.inviteTimer = ctx.after(RETRY_DELAY_MS, 'invite')
+        },
+      )
+    },
+  },
+  options: {
+    route: { interleave: true, deadline: Infinity },
+    stopKey: { interleave: true, deadline: Infinity },
+    ended: { interleave: true },
+  },
+  supervision: { onFault: 'resume' },
+})
+const traits: AllTraits = { label: NODE_HOST, router: true, internal: true, pinsChildren: true, holdKey }
+const { [source]: definedAt, handlers } = nodeHost as unknown as BehaviorValue
+addTraits({ ...definedAt, handlers: Object.keys(handlers), traits })
+
+/** Returns false if the host has asked for the actor's end itself. */
+function holdKey(state: State, _node: string, id: string): boolean {
+  return state.actor?.id === id && !state.isEnding && (state.isEnding = true)
+}
+
+/** Returns the node's actor, and spawns it if there is none. Undefined if the node is stopping its actors. */
+function ensureActor(ctx: Ctx): AnyRef | undefined {
+  const { state } = ctx
+  const { phase } = receiver(ctx).core
+  if (state.actor !== undefined || phase.isStopping || phase.isRetired) return state.actor
+  const inner = behaviors.get(state)!
+  const as = keyed(ctx, inner, nodeProxy, state.settings.group).at(sites(ctx)[0]!.name)
+  return watchActor(ctx, ctx.spawn(inner, state.settings.init, { as, pinned: true }))
+}
+function startOf(cell: Cell): Promise<void> {
+  const started = new Promise<void>((done, fail) => (cell.onStart = error => (error ? fail(error) : done())))
+  return threadOf(cell).noted(started, `the start of ${cell.address.id}`)
+}
+function watchActor(ctx: Ctx, actor: AnyRef): AnyRef {
+  ctx.watch(actor, 'ended')
+  return (ctx.state.actor = actor)
+}
+/** After the loss of their thread, an actor with a checkpoint comes back beside its host, which has a fresh state. */
+async function adoptRevivedActor(ctx: Ctx): Promise<void> {
+  const { core, cell } = receiver(ctx)
+  while (core.takeover.isReviving) await core.noted(core.sleep(REVIVAL_POLL_MS), 'the revival of actors')
+  const child = [...core.directory].find(({ parent }) => parent?.equals(cell!.address))
+  if (child !== undefined) watchActor(ctx, new ActorRef(child.address, cell))
+}
+
+/** Starts a host on each other node that is up, has the behavior, and has no host yet. */
+export async function inviteNodes(by: Sends, settings: NodeSettings): Promise<void> {
+  let base = settings.names
+  while ('inner' in base) base = base.inner
+  const { hosting } = receiver(by).core.nodes
+  const nodes = hosting.filter(node => node.state === 'up' && canHost(node) && hasImported(node, base.name))
+  const invite = async ({ id }: { readonly id: string }): Promise<void> => {
+    const options = { name: hostName(settings.group, id), on: { node: nameOf(id) } }
+    await findOrSpawn(
+      () => by.lookup(nodeHost, options.name),
+      () => spawnRoot(by, nodeHost, settings, options),
+    )
+  }
+  await Promise.all(nodes.map(invite))
+}

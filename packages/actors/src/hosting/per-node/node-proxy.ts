@@ -1,0 +1,101 @@
+// Each thread's proxy for a `perNode` group. It forwards a message to the host of the node that its key names.
+//
+// Invariants:
+// - The messages for one node keep their order. While the proxy looks for that node's host, they hold up no others.
+// - A message for which there is no host has not run. An ask fails with the reason, and a tell is a dead letter.
+import { behavior, type Context, type Ended } from '../../api/behavior.ts'
+import type { AnyRef } from '../../api/ref.ts'
+import { layersIn } from '../../core/behaviors/traits.ts'
+import { ActorStopped } from '../../core/errors.ts'
+import type { NodeInfo } from '../../core/peers/node-settings.ts'
+import { supports } from '../../core/peers/release.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
+import { declareTraits } from '../declare-traits.ts'
+import { receiver } from '../host.ts'
+import { keyGate } from '../overload/key-gate.ts'
+import { moduleAt } from '../pool-member.ts'
+import { handOver } from '../routing/hand-over.ts'
+import { behaviorOfProxy, isGone } from '../routing/routing.ts'
+import { threadScope } from '../thread-scope.ts'
+import type { HostingThread } from '../thread.ts'
+
+/** The key that stands for the sender's node. It is also the name of the only node of a program without a cluster. */
+export const OWN_NODE = ''
+/** The name of the host's behavior. */
+export const NODE_HOST = 'per-node host'
+/** How long a node that has the behavior may take to start its host. Shorter than the default deadline of an ask. */
+const START_TIMEOUT_MS = 4_000
+const RETRY_DELAY_MS = 20
+
+/** Returns the registered name of a group's host on the node with this id. */
+export const hostName = (group: string, node: string): string => `${group} on ${node}`
+export const canHost = ({ release }: NodeInfo): boolean => supports(release, 'perNode')
+export const hasImported = ({ behaviors }: NodeInfo, name: string): boolean =>
+  behaviors.some(known => known.startsWith(`${name}@`))
+
+interface State {
+  readonly group: string
+  /** By the name of a node: its host, or undefined while the proxy looks for it. */
+  readonly hosts: Map<string, AnyRef | undefined>
+}
+type Ctx = Context<State, 'found' | 'lost'>
+
+export const nodeProxy = behavior(moduleAt(import.meta), {
+  name: 'per-node proxy',
+  state: (group: string): State => ({ group, hosts: new Map() }),
+  handlers: {
+    route: (ctx, key: string, ...call: unknown[]): void => forward(ctx, key, 'route', call),
+    stopKey: (ctx, key: string, drain: boolean): void => forward(ctx, key, 'stopKey', [drain]),
+    /** Takes the result of `findHost`. */
+    found(ctx, node: string, host: AnyRef | string): void {
+      const { group, hosts } = ctx.state
+      if (typeof host === 'string') {
+        hosts.delete(node)
+        const error = new ActorStopped(`perNode '${group}' has no actor on node '${node}': ${host}`, { ran: 'no' })
+        return keyGate(ctx, group).reject(node, error)
+      }
+      hosts.set(node, host)
+      ctx.watch(host, 'lost', node)
+      keyGate(ctx, group).release(node)
+    },
+    lost(ctx, node: string, { actor }: Ended): void {
+      if (ctx.state.hosts.get(node)?.id === actor) ctx.state.hosts.delete(node)
+    },
+  },
+  options: { route: { deadline: Infinity }, stopKey: { deadline: Infinity } },
+})
+declareTraits(nodeProxy, { label: 'per-node proxy', router: true, internal: true })
+
+function forward(ctx: Ctx, key: string, handler: string, args: unknown[]): void {
+  const { core } = receiver(ctx)
+  const { group, hosts } = ctx.state
+  const node = key === OWN_NODE ? nameOf(core.threadIds.self) : key
+  const [gate, host] = [keyGate(ctx, group), hosts.get(node)]
+  if (gate.trySpill(ctx, node)) return
+  if (host !== undefined && !isGone(ctx, host)) return handOver(ctx, host, handler, [node, ...args])
+  gate.hold(ctx, node)
+  if (host === undefined && hosts.has(node)) return
+  hosts.set(node, undefined)
+  ctx.pipe(findHost(core, group, layersIn(behaviorOfProxy(ctx)).at(-1)!.name, node), 'found', node)
+}
+
+/** Resolves with the host of a node, or with the reason why it has none. */
+async function findHost(core: HostingThread, group: string, base: string, name: string): Promise<AnyRef | string> {
+  const { nodes, threadIds, platform, phase } = core
+  const scope = threadScope(core)
+  const isOwn = name === nameOf(threadIds.self)
+  for (const until = platform.now() + START_TIMEOUT_MS; ; await core.sleep(RETRY_DELAY_MS)) {
+    const node = nodes.named(name)
+    if (!isOwn && node === undefined) return 'the cluster has no such node'
+    if ((isOwn ? platform.node : node)?.hosts === false) return 'that node has hosts: false; name another with at(name)'
+    const id = isOwn ? threadIds.self : node!.id
+    const host = await scope.lookup({ name: NODE_HOST } as never, hostName(group, id)).catch(() => undefined)
+    if (host !== undefined && !isGone(scope, host)) return host
+    if (isOwn ? phase.isLeaving || phase.isStopping : node!.state === 'leaving') return 'that node is shutting down'
+    if (!isOwn && node!.state === 'up' && node!.release > 0) {
+      if (!canHost(node!)) return 'that node runs a version of Troupe without perNode; update it'
+      if (!hasImported(node!, base)) return `that node has not imported the behavior '${base}'`
+    }
+    if (platform.now() > until) return `it has not started; that node must import '${base}', and be reachable`
+  }
+}
