@@ -1,29 +1,12 @@
 // Durable available groups keep every acknowledged write while an operator changes the machines under them.
 import { behavior, type Keyed } from '@troupe/actors'
-import { Store } from '@troupe/actors/hosting'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { available, type AvailableOptions, ownersOf, sharded } from '@troupe/ring'
 import { mergeable, set } from '@troupe/ring/mergeable'
 import { expect, test, vi } from 'vitest'
-import { dataDirOf } from '../../packages/actors/test/fixtures/simulated-data-dir.ts'
-import { Random, SimDisk } from '../../packages/paxos/test/fixtures/seeded-disk.ts'
+import { Random } from '../../packages/paxos/test/simulation/random.ts'
 import { ReplicaStore } from '../../packages/ring/test/fixtures/replica-internals.ts'
-
-const disks = new Map<string, SimDisk>()
-const foldersIn = (parent: string): string[] => [...disks.keys()].filter(path => path.startsWith(`${parent}/`))
-vi.mock('../../packages/actors/src/disk/folders-in.ts', () => ({ foldersIn: (parent: string) => foldersIn(parent) }))
-vi.mock('../../packages/actors/src/disk/named-folder.ts', () => ({
-  namedFolder: (...path: string[]) => path.join('/'),
-}))
-vi.mock('../../packages/actors/src/disk/open-store.ts', () => {
-  return {
-    async openStore(folder: string) {
-      if (!disks.has(folder)) disks.set(folder, new SimDisk(new Random(1), queueMicrotask))
-      disks.get(folder)!.crash(false)
-      return new Store(disks.get(folder)!, { segment: 32_768 })
-    },
-  }
-})
+import { eraseDisk } from '../harness/disks.ts'
 
 const bag = behavior(import.meta, {
   name: 'bag',
@@ -58,7 +41,7 @@ class Machines {
     if (how === 'kill') this.#cluster.kill(node)
     else if ('keepDisk' in (await this.#cluster.leave(node))) throw new Error(`the disk of ${node} is still needed`)
     this.groups.delete(node)
-    for (const folder of foldersIn(dataDirOf(node))) disks.delete(folder)
+    eraseDisk(node)
   }
   async write(from: string, count = KEYS): Promise<void> {
     const items = Array.from({ length: count }, () => this.#next++)
@@ -92,7 +75,6 @@ async function simulate(
   run: (machines: Machines, cluster: SimulatedNodes, seed: number) => Promise<void>,
 ): Promise<void> {
   for (const seed of SEEDS) {
-    disks.clear()
     const start = async (cluster: SimulatedNodes): Promise<void> => {
       const machines = new Machines(cluster, options)
       await Promise.all((openOn ?? cluster.names).map(node => machines.open(node)))

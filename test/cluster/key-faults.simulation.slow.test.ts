@@ -7,12 +7,7 @@ import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { askStore, nodeReplicasOf, ReplicaDriver } from '../../packages/paxos/test/fixtures/replica-internals.ts'
-import { simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
-
-vi.mock(
-  '../../packages/paxos/src/disk/open-store.ts',
-  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
-)
+import { simulateWithDisks } from '../harness/disks.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',

@@ -1,14 +1,9 @@
 // A replicated key sends no regular heartbeats, so a transfer in pieces must complete without them.
 import { replicas, replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { archive } from '../../packages/paxos/test/fixtures/replicated-actors.ts'
-import { restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
-
-vi.mock(
-  '../../packages/paxos/src/disk/open-store.ts',
-  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
-)
+import { restart, simulateWithDisks } from '../harness/disks.ts'
 
 test.each(['old', 'empty'] as const)(
   'a key of 5 MiB catches up on a node with an %s disk',

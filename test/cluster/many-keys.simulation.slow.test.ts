@@ -14,12 +14,7 @@ import {
   ReplicaDriver,
   type StoredReplica,
 } from '../../packages/paxos/test/fixtures/replica-internals.ts'
-import { restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
-
-vi.mock(
-  '../../packages/paxos/src/disk/open-store.ts',
-  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
-)
+import { restart, simulateWithDisks } from '../harness/disks.ts'
 
 const appended = event<string>('appended')
 const note = behavior(import.meta, {

@@ -269,7 +269,6 @@ test.for<[string, () => unknown, string]>([
   ['a pinned replicated actor', () => system.spawn(replicated(shop), undefined, { pinned: true }), 'pinned'],
   ['a pinned available actor', () => system.spawn(available(mergingShop), undefined, { pinned: true }), 'pinned'],
   ['a meter provider of prometheus', () => prometheus(system, { meterProvider: {} } as Any), "'meterProvider'"],
-  ['balancing of simulated nodes', () => simulateNodes(1, fn, { balance: 'on' } as Any), "'balance'"],
   ['limits of one simulated node', () => inCluster((nodes, o) => nodes.join('b', o))({ latency: 1 }), "'latency'"],
   ['a wildcard in origins', () => gateway(system, {}, { origins: ['https://*.example'] }), 'origins'],
   ['an empty key of a client', () => remote.with({ idempotencyKey: '' }), 'idempotencyKey'],

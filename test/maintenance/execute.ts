@@ -1,13 +1,12 @@
 // Carries out a plan on simulated nodes with simulated disks, and reports the promises that the product has broken.
 import { InvalidCall, type ReplicaMoveOptions, TroupeError } from '@troupe/actors'
 import { type SimulatedNodes, type Simulation, SimulationFailed } from '@troupe/actors/testing'
+import { Random } from '../../packages/paxos/test/simulation/random.ts'
 import {
   copyDisk,
   eraseDisk,
-  Random,
   simulateWithDisks,
-  startHosts,
-} from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+} from '../harness/disks.ts'
 import { problemsIn, type Step, stepFor } from './advice.ts'
 import { application, type Call } from './application.ts'
 import { Checker } from './checker.ts'
@@ -36,6 +35,7 @@ export async function execute(plan: Plan, print?: (line: string) => void): Promi
   const trace: Trace = (at, source, text) => print?.(`${at.toFixed(1).padStart(9)} ${source} ${text}`)
   let current: Operation | undefined
   const run = async (cluster: SimulatedNodes): Promise<void> => {
+    for (const node of cluster.names) traceEvents(cluster.system(node), node, trace)
     const execution = new Execution(cluster, plan, checker, trace)
     void execution.watchForFalseAlarms()
     await execution.requireAnswers()
@@ -50,7 +50,6 @@ export async function execute(plan: Plan, print?: (line: string) => void): Promi
     await simulateWithDisks(seed, run, {
       threads,
       steps: 2_000_000,
-      prepare: (system, node) => traceEvents(system, node, trace),
     })
   } catch (error) {
     if (!(error instanceof SimulationFailed)) throw error
@@ -163,9 +162,9 @@ class Execution {
   // ── the operator ──────────────────────────────────────────────────────────────────────────────────────────────
 
   async #start(node: string): Promise<void> {
-    const system = await this.#cluster.join(node)
+    await this.#require(`the start of ${node}`, this.#cluster.join(node))
+    const system = this.#cluster.system(node)
     this.#traceEvents(system, node)
-    await this.#require(`the start of ${node}`, startHosts(system))
     this.#running.set(node, application(system, this.#plan, this.#checker))
     await this.#clock.sleep(GOSSIP_MS)
   }

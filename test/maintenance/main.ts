@@ -1,16 +1,6 @@
 // Runs the search without Vitest, whose module loader slows it down. README.md lists the environment variables.
-import { registerHooks } from 'node:module'
-
-const REAL_DISKS = import.meta.resolve('../../packages/paxos/src/disk/open-store.ts')
-const SIMULATED_DISKS = import.meta.resolve('../../packages/paxos/test/fixtures/simulated-disks.ts')
-registerHooks({
-  resolve(specifier, context, next) {
-    const resolved = next(specifier, context)
-    return resolved.url === REAL_DISKS ? { ...resolved, url: SIMULATED_DISKS } : resolved
-  },
-})
-const { execute } = await import('./execute.ts')
-const { planOf } = await import('./plan.ts')
+import { execute } from './execute.ts'
+import { planOf } from './plan.ts'
 
 const print = process.env['TRACE'] ? console.log : undefined
 const first = Number(process.env['FIRST_SEED'] ?? 1)

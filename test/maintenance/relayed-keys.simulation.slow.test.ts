@@ -2,13 +2,8 @@
 import { behavior } from '@troupe/actors'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
-import { expect, test, vi } from 'vitest'
-import { restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
-
-vi.mock(
-  '../../packages/paxos/src/disk/open-store.ts',
-  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
-)
+import { expect, test } from 'vitest'
+import { restart, simulateWithDisks } from '../harness/disks.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',

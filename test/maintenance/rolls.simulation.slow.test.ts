@@ -3,14 +3,10 @@ import { behavior } from '@troupe/actors'
 import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
-import { expect, test, vi } from 'vitest'
-import { Random, restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+import { expect, test } from 'vitest'
+import { Random } from '../../packages/paxos/test/simulation/random.ts'
+import { restart, simulateWithDisks } from '../harness/disks.ts'
 import { seedsFrom } from '../harness/first-seed.ts'
-
-vi.mock(
-  '../../packages/paxos/src/disk/open-store.ts',
-  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
-)
 
 const tally = behavior(import.meta, {
   name: 'tally',

@@ -3,7 +3,7 @@ import { type AnyBehavior, behavior, type ReplicaProgress } from '@troupe/actors
 import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { damageNextLoad } from '../../packages/paxos/test/fixtures/damaged-load.ts'
 import { askStore, nodeReplicasOf, startStored } from '../../packages/paxos/test/fixtures/replica-internals.ts'
 import {
@@ -11,13 +11,7 @@ import {
   damageDisk,
   restart,
   simulateWithDisks,
-  startHosts,
-} from '../../packages/paxos/test/fixtures/simulated-disks.ts'
-
-vi.mock(
-  '../../packages/paxos/src/disk/open-store.ts',
-  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
-)
+} from '../harness/disks.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',
@@ -406,7 +400,6 @@ test("canStop does not count the replicas in another node's folder, and the log 
     copyDisk('c', 'd')()
     const d = await s.cluster.join('d')
     d.on('log', ({ text }) => s.log.push(text))
-    await startHosts(d)
     expect((await s.on('a').canStop('b')).reasons).toEqual([expect.stringContaining('first restart or decommission c')])
     expect(s.log).toContainEqual(expect.stringContaining('start it under the name c'))
   }))
@@ -563,7 +556,7 @@ test.for([true, false])('calls that meet a deletion say so (durable: %s)', durab
 
 test('the progress of a rebalance counts down once, although it takes several plans', () =>
   withKeys(async s => {
-    for (const node of 'defghi') await startHosts(await s.cluster.join(node))
+    for (const node of 'defghi') await s.cluster.join(node)
     await s.sleep(1_000)
     const seen: ReplicaProgress[] = []
     const { moved } = await s.on('a').rebalanceReplicas({ onProgress: progress => seen.push(progress) })
@@ -576,7 +569,7 @@ test('a decommission that removes the leaders of a group and of keys delays no c
     const plain = replicated(tally, { name: 'plain' })
     await s.on('a').spawn(plain)
     const [group, keys] = [await s.on('b').spawn(plain), await s.open('b')]
-    await startHosts(await s.cluster.join('d'))
+    await s.cluster.join('d')
     const refs = [group, ...KEYS.map(key => keys.at(key))]
     await Promise.all(refs.map(ref => ref.ask.add()))
     expect((await replicas(group).inspect()).leader).toMatch(/^a!/)

@@ -1,12 +1,7 @@
 // Replicated data survives an operator's random plans. main.ts runs more seeds, and traces single ones.
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { execute } from './execute.ts'
 import { describeOperation, type Operation, planOf } from './plan.ts'
-
-vi.mock(
-  '../../packages/paxos/src/disk/open-store.ts',
-  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
-)
 
 /** Seeds that have shown faults, each with the operations that matter. README.md describes the faults. */
 const KNOWN_SEEDS = new Map([

@@ -1,4 +1,4 @@
-// The file interface that a store uses. node-disk.ts implements it with real files. Tests have an implementation that
+// The file interface that a store uses. node-disk.ts implements it with real files. sim-disk.ts simulates one that
 // tears writes, loses unsynced data, flips bits, fills up and fails.
 //
 // Reads and rare operations are synchronous, because they happen only when a store opens or a replica starts. Writes
@@ -17,6 +17,8 @@ export interface Disk {
   readonly isCopy?: boolean
   /** Clears `isCopy`, once the store has durably recorded which logs were restored. */
   adopt?(): void
+  /** The source of a store's random id. A simulation sets it, so that a seed gives the same ids. */
+  readonly randomBytes?: (size: number) => Buffer
   /** Calls `run` after a short delay, for work that is not urgent. */
   whenQuiet(run: () => void): void
 }

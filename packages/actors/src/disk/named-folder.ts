@@ -8,6 +8,7 @@ import { hash } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { makeDirectory } from './node-disk.ts'
+import { simulatedFolders } from './simulated-folders.ts'
 
 /** Names that only some programs on Windows can open: those of devices, and those that end in a dot. */
 const AWKWARD_ON_WINDOWS = /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|\.$/i
@@ -20,6 +21,7 @@ const REFUSED_NAME_CODES = new Set(['ENAMETOOLONG', 'EINVAL', 'ENOENT'])
  */
 export function namedFolder(parent: string, name: string): string {
   const readable = encodeURIComponent(name)
+  if (simulatedFolders.at(parent) !== undefined) return `${parent}/${readable}`
   // Listings never contain '.' or '..', and existing stores with these names are at the paths that they resolve to.
   if (readable === '.' || readable === '..') return join(parent, readable)
   const hashed = `%-${hash('sha256', name).slice(0, 32)}` // No URL-encoded name begins with '%-'.

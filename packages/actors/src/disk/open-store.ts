@@ -3,7 +3,11 @@ import { checkOptions } from '../client/check-options.ts'
 import type { Disk } from './disk.ts'
 import { lockDirectory } from './lock.ts'
 import { makeDirectory, NodeDisk } from './node-disk.ts'
+import { simulatedFolders } from './simulated-folders.ts'
 import { Store, type StoreOptions } from './store.ts'
+
+/** A simulated disk copies a file at each write, so its files are small. */
+const SIMULATED_FILES: StoreOptions = { segment: 32_768 }
 
 /** The constructor of `Store`, or of a subclass that interprets the stored data. */
 export type StoreKind<S extends Store> = new (disk: Disk, options: StoreOptions, closed: () => void) => S
@@ -18,16 +22,18 @@ export async function openStore<S extends Store = Store>(
   kind: StoreKind<S> = Store as unknown as StoreKind<S>,
 ): Promise<S> {
   checkOptions('openStore', options, { segment: 'count', reserve: 'whole' })
-  makeDirectory(directory)
-  const unlock = await lockDirectory(directory)
+  const simulated = simulatedFolders.at(directory)?.open(directory)
+  if (simulated === undefined) makeDirectory(directory)
+  const unlock = simulated?.unlock ?? (await lockDirectory(directory))
   let disk: NodeDisk | undefined
   const release = (): void => {
     disk?.close()
     unlock()
   }
   try {
-    disk = new NodeDisk(directory)
-    const store = new kind(disk, options, release)
+    const store = simulated
+      ? new kind(simulated.disk, SIMULATED_FILES, release)
+      : new kind((disk = new NodeDisk(directory)), options, release)
     await store.sync()
     return store
   } catch (error) {

@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
 import { makeDirectory, syncDirectory } from './node-disk.ts'
 import { renameWithRetrySync } from './rename.ts'
+import { simulatedFolders } from './simulated-folders.ts'
 
 export const RECOVERY_FILE = 'recovery.json'
 const FORMAT = 1
@@ -65,6 +66,7 @@ function parse(text: string): Record<string, unknown> {
   }
 }
 export function readIfPresent(path: string): string | undefined {
+  if (simulatedFolders.at(path) !== undefined) return undefined
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {

@@ -1,5 +1,6 @@
 // The public names of @troupe/actors/testing. No file inside imports this one.
-export { simulate, SimulationFailed } from './simulation/simulation.ts'
+export { simulate } from './simulation/simulate.ts'
+export { SimulationFailed } from './simulation/simulation.ts'
 export type { Simulation, SimulationOptions } from './simulation/simulation.ts'
 export type { Disturbances } from './simulation/disturber.ts'
 export { simulateNodes } from './simulation/nodes.ts'

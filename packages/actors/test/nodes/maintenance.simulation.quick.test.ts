@@ -3,7 +3,6 @@ import { afterEach, expect, test } from 'vitest'
 import { type DataHost, dataHosts, declareDataHost } from '../../src/hosting/nodes/data-hosts.ts'
 import { InvalidCall, type ReplicaProgress, SystemClosed } from '../../src/index.ts'
 import { simulate, simulateNodes } from '../../src/testing/index.ts'
-import '../fixtures/simulated-data-dir.ts'
 
 afterEach(() => dataHosts.clear())
 

@@ -1,10 +1,8 @@
 // Opens the store of a node's replicas.
-import { existsSync } from 'node:fs'
 import { openStore as open, type StoreOptions } from '@troupe/actors/hosting'
 import { Store } from './store.ts'
 
-/** Whether there is, or was, a store in a folder. */
-export const hasStore = (directory: string): boolean => existsSync(directory)
+export { hasFolder as hasStore } from '@troupe/actors/internal'
 
 /**
  * Opens the store in a folder, and makes the folder if it does not exist. Rejects with a StoreError: `in-use` if

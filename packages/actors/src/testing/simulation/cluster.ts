@@ -17,8 +17,8 @@ import { SimPipes } from './pipe.ts'
 import { SimNode } from './node.ts'
 import { SimDatabase } from './store.ts'
 import type { SimMember } from './closing-process.ts'
-import { SimulatedSystem, SimulationFailed } from './simulation.ts'
-import type { WorldOptions } from './world.ts'
+import { SimulatedSystem, type Simulation, SimulationFailed } from './simulation.ts'
+import type { World, WorldOptions } from './world.ts'
 
 export interface SimClusterOptions
   extends
@@ -32,7 +32,20 @@ export interface SimClusterOptions
    * strangers', they advertise wrong addresses before the right one.
    */
   readonly paths?: boolean | 'among strangers'
+  /**
+   * Gives each node a `dataDir`. With 'on demand', the hosts of data start with a node only once some disk is in use, so
+   * that a test without durable actors takes no steps for them.
+   */
+  readonly disks?: 'from the start' | 'on demand' | undefined
+  /** The names of the first nodes, if they are not a, b, c and so on. */
+  readonly names?: readonly (string | undefined)[]
+  /** Implements `restart` of the nodes' systems. */
+  readonly restart?: () => Simulation
+  /** Prepares the world of each node that starts. */
+  readonly onStart?: (world: World) => void
 }
+
+type NodeOverrides = Pick<SimClusterOptions, 'disks'> & { readonly hosts?: false | undefined }
 
 /** The longest delay until an unreachable node is suspected. */
 const MAX_SUSPICION_DELAY_MS = 30
@@ -62,17 +75,17 @@ export class SimCluster {
     this.database = new SimDatabase(scheduler)
     const pipes = options.paths ? new SimPipes(scheduler, options.paths !== true) : options.pipes
     this.#options = { ...options, pipes, database: this.database }
-    for (const count of options.counts) this.#add(count)
+    for (const [at, count] of options.counts.entries()) this.#add(count, options.names?.[at])
   }
   /** Adds a node, by default named a, b, …, z, a1, b1, …. A name that returns gets a new incarnation. */
-  #add(count: number, name = nameOf(this.nodes.length), hosts?: false): SimNode {
+  #add(count: number, name = nameOf(this.nodes.length), more: NodeOverrides = {}): SimNode {
     const incarnation = 1 + this.nodes.filter(node => node.name === name).length
     const node = new SimNode(
       this.scheduler,
       `${name}~${incarnation}`,
       this.nodes.length,
       count,
-      { ...this.#options, hosts },
+      { ...this.#options, hosts: undefined, ...more },
       made => this.#memberOf(made),
     )
     for (const other of this.members) this.#link(node, other)
@@ -272,7 +285,7 @@ export class SimCluster {
   }
   /** Lets an expelled node's process rejoin as a temporary node, so that it can hand off its unreplicated data. */
   async #rejoin({ name }: SimNode): Promise<RejoinedNode> {
-    const next = await this.join(1, name)
+    const next = await this.#join(this.#add(1, name, { disks: undefined }))
     return { system: next.system as unknown as SystemScope, leave: () => this.leave(next) }
   }
 
@@ -326,7 +339,18 @@ export class SimCluster {
   }
   /** Adds a node with `count` threads, and resolves when it knows all other members. */
   async join(count: number, name?: string, hosts?: false): Promise<SimNode> {
-    const node = this.#add(count, name, hosts)
+    const node = await this.#join(this.#add(count, name, { hosts }))
+    await this.prepare(node)
+    return node
+  }
+  /** Does what `createSystem` does once a node is a member. */
+  async prepare(node: SimNode): Promise<void> {
+    const { disks, onStart } = this.#options
+    if (node.status !== 'runs') return
+    onStart?.(node.world)
+    if (disks === 'from the start' || this.scheduler.disks.byPath.size > 0) await node.startDataHosts()
+  }
+  async #join(node: SimNode): Promise<SimNode> {
     node.status = 'joining'
     this.#tell(node, 'joins')
     const others = this.#others(node)
@@ -381,6 +405,7 @@ export async function runCluster<T>(options: SimClusterOptions, run: (cluster: S
     const cluster = new SimCluster(scheduler, options)
     const value = await scheduler.go(async () => {
       await cluster.begin()
+      await Promise.all(cluster.nodes.map(node => cluster.prepare(node)))
       if (options.disturb) await (scheduler.disturber = new Disturber(scheduler, options.disturb)).begin(cluster)
       return await run(cluster)
     })

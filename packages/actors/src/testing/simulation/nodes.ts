@@ -10,11 +10,12 @@ import type { Drained } from '../../core/cluster/leave.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
 import { runCluster, type SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
-import { checkSimulationOptions, type Simulation, SIMULATION_OPTIONS, type SimulationOptions } from './simulation.ts'
+import { checkedSetup } from './simulate.ts'
+import { checkSimulationOptions, type Simulation, type SimulationOptions } from './simulation.ts'
 import type { SimulatedStore } from './store.ts'
 
-/** The options of `simulateNodes`. It also takes those of `simulate`, except `balance`. */
-export interface NodesOptions extends Omit<SimulationOptions, 'balance'> {
+/** The options of `simulateNodes`. It also takes those of `simulate`. Each node has simulated disks, and `node` has no effect. */
+export interface NodesOptions extends SimulationOptions {
   /** How many nodes there are at first, 1 to 26. They are called a, b, c and so on. @default 3 */
   nodes?: number
 }
@@ -48,19 +49,16 @@ export interface SimulatedNodes {
   /** The node leaves, as by `system.leave()`. */
   leave(name: string, options?: { deadline?: number }): Promise<Drained>
   /**
-   * Starts a new node, or restarts one that has ended, without its former state. Resolves with its system when it is a
+   * Starts a new node, or restarts one that has ended, on its former disks. Resolves with its system when it is a
    * member. Throws InvalidCall while a node of that name runs.
    */
   join(name: string, options?: { threads?: number }): Promise<Simulation>
   /**
-   * Ends all nodes at once, as a power cut does, and starts each name again on the same store. Open asks of the test
+   * Ends all nodes at once, as a power cut does, and starts each name again on the same store and disks. Open asks of the test
    * reject with SystemClosed. Resolves when all nodes are members.
    */
   restart(): Promise<void>
 }
-
-/** The number of unacknowledged bytes that a link accepts before it applies backpressure. */
-const LINK_WINDOW_BYTES = 2 ** 20
 
 /**
  * Runs a cluster of nodes in virtual time, and gives what the callback returns: `await simulateNodes(1, async cluster
@@ -71,14 +69,14 @@ export async function simulateNodes<T>(
   run: (cluster: SimulatedNodes) => Promise<T> | T,
   options: NodesOptions = {},
 ): Promise<T> {
-  checkOptions('simulateNodes', options, ['nodes', ...SIMULATION_OPTIONS])
-  const { nodes = 3, threads = 1 } = options
+  const setup = checkedSetup('simulateNodes', options, ['nodes'])
+  const { nodes = 3 } = options
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > 26)
     throw new InvalidCall(`simulateNodes: nodes is ${String(nodes)}; it must be a whole number from 1 to 26`)
-  const { count, ...parts } = checkSimulationOptions('simulateNodes', { ...options, threads })
+  const count = options.threads === undefined ? 2 : setup.count
   const counts = Array.from({ length: nodes }, () => count)
   return await runCluster(
-    { seed, counts, room: LINK_WINDOW_BYTES, ...parts },
+    { seed, counts, ...setup },
     async cluster => await run(toPublicApi(cluster, count)),
   )
 }

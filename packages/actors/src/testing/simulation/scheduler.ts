@@ -16,6 +16,7 @@ import { bareClock } from '../../core/channels/select/select.ts'
 // virtual one.
 import '../../runtime/threads/bare-clock.ts'
 import { describeWaiting, describeWaits, listWaiting } from '../../core/thread/waiting.ts'
+import { SimDisks } from './disks.ts'
 import type { Disturbances, Disturber } from './disturber.ts'
 import { Random } from './random.ts'
 import { isUsersActor, Story } from './story.ts'
@@ -76,6 +77,7 @@ export class SimScheduler {
   now = 0
   readonly random: Random
   readonly unseenFaults = new UnseenFaults()
+  readonly disks: SimDisks = new SimDisks()
   readonly trace = new Trace()
   readonly story = new Story(this)
   /** Set with the option `disturb`, while the test's callback runs. */
@@ -243,7 +245,8 @@ export class SimScheduler {
           continue
         }
         const another = cell.loaded!.interleaves && cell.status === 'running'
-        if (another || scope.waits.size > 0 || cell.extra?.run?.awaitsDescendants === true) continue
+        const waits = scope.waits.size + scope.thread.diskWaits
+        if (another || waits > 0 || cell.extra?.run?.awaitsDescendants === true) continue
         found = true
         const name = turn.method.name
         const error = unsimulatedWaitError(cell, name)

@@ -1,4 +1,4 @@
-// `simulate(seed, async sim => …)` runs a whole system on a virtual clock. The seed decides every delay and order.
+// A whole system on a virtual clock, as `simulate` (simulate.ts) runs it. The seed decides every delay and order.
 //
 // Invariants:
 // - A seed always gives the same run (`sim.trace` is its hash), if the code takes time and randomness from the
@@ -6,9 +6,6 @@
 // - Every failure is thrown with the seed that reproduces it.
 // - The system is closed when the callback has finished, and closing is simulated too.
 import { EventEmitter } from 'eventemitter3'
-import { checkOptions } from '../../client/check-options.ts'
-import { startBalancing } from '../../core/balance/rounds.ts'
-import { balanceSettings } from '../../core/balance/options.ts'
 import type { HostingThread } from '../../hosting/thread.ts'
 import type { CloseOptions } from '../../core/closing/close.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
@@ -20,10 +17,10 @@ import {
   aboveZero,
   checkLimits,
   checkThreadOptions,
-  limitOptions,
   type SystemOptions,
-  threadOptions,
 } from '../../system/options/options.ts'
+import type { AutoNodeOptions } from '../../system/options/auto-options.ts'
+import type { NodeOptions } from '../../system/options/node-options.ts'
 import { checkOffloadOptions } from '../../system/options/offload-options.ts'
 import type { Methods, System } from '../../system/system.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
@@ -51,22 +48,11 @@ import { trackWait } from './waiting.ts'
 import { World, type WorldOptions } from './world.ts'
 
 /**
- * The options of `simulate`. It also takes those of `createSystem`, except `resourceLimits`, `endWhileInspected`,
- * `allowExitOnIdle`, `exitListeners`, `correctClock`, `tracing`, `node`, `dataDir`, `store` and `onBackup`.
+ * The options of `simulate`. It also takes all those of `createSystem`. With `node`, the system is the only node of a
+ * cluster, and has simulated disks. `store` and `dataDir` are in memory. The other options for the real machine have no
+ * effect.
  */
-export interface SimulationOptions extends Omit<
-  SystemOptions,
-  | 'resourceLimits'
-  | 'endWhileInspected'
-  | 'allowExitOnIdle'
-  | 'exitListeners'
-  | 'correctClock'
-  | 'tracing'
-  | 'node'
-  | 'dataDir'
-  | 'store'
-  | 'onBackup'
-> {
+export interface SimulationOptions extends SystemOptions<'auto' | AutoNodeOptions | NodeOptions> {
   /**
    * The longest virtual time that a message to another thread, or a pause of a thread, takes, in ms. Most take far
    * less.
@@ -144,24 +130,6 @@ export class SimulationFailed extends Error {
   override get name(): string {
     return 'SimulationFailed'
   }
-}
-
-/**
- * Runs a system on simulated threads and in virtual time, and gives what the callback returns: `await simulate(1, async
- * sim => …)`. The same `seed` gives the same run. Rejects with SimulationFailed, which names the seed: when the
- * callback throws, when code waits for real time or I/O, or when nothing is left to happen and the callback still
- * waits.
- */
-export async function simulate<T>(
-  seed: number,
-  run: (sim: Simulation) => Promise<T> | T,
-  options: SimulationOptions = {},
-): Promise<T> {
-  if (!Number.isSafeInteger(seed)) throw new InvalidCall(`simulate: the seed is a whole number, not ${String(seed)}`)
-  checkOptions('simulate', options, [...SIMULATION_OPTIONS, 'balance'])
-  const balance = balanceSettings('simulate', options.balance)
-  const onStart = (world: World): void => balance && startBalancing(world.threads[0]!.core, balance)
-  return await runWorld({ seed, ...checkSimulationOptions('simulate', options) }, sim => run(sim), onStart)
 }
 
 /** The options for simulating one process. */
@@ -422,17 +390,6 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     return this.#world.threads[0]!.core
   }
 }
-
-/** The options that `simulate` and `simulateNodes` share. */
-export const SIMULATION_OPTIONS = [
-  'threads',
-  ...limitOptions,
-  'offload',
-  'latency',
-  'steps',
-  'disturb',
-  ...threadOptions,
-] satisfies (keyof SimulationOptions)[]
 
 /** Validates a simulation's options and fills in their defaults. `call` names the calling function in errors. */
 export function checkSimulationOptions(call: string, options: SimulationOptions): Omit<SimProcessOptions, 'seed'> {
