@@ -8,10 +8,11 @@ export { ownCodec } from './core/values/sendable.ts'
 export { packStored } from './disk/batch.ts'
 export { dataPath } from './disk/data-path.ts'
 export type { Disk, DiskFile } from './disk/disk.ts'
-export { foldersIn } from './disk/folders-in.ts'
+export { foldersIn, hasFolder } from './disk/folders-in.ts'
 export { namedFolder } from './disk/named-folder.ts'
 export { pendingRecovery } from './disk/pending-recovery.ts'
 export { type RecoveryRole, recoveryRole } from './disk/recovery-record.ts'
+export { SimDisk } from './disk/sim-disk.ts'
 export { copyDataDirs, type DataCopy } from './hosting/data-copy.ts'
 export {
   clockOf,
