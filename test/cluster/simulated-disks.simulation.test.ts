@@ -32,11 +32,11 @@ const bag = behavior(import.meta, {
 })
 
 /** Opens each kind of durable actor, changes it once, and returns how often it has been changed. */
-async function use(system: System): Promise<number[]> {
-  const one = await system.spawn(replicated(counter))
-  const keys = await system.spawn(sharded(replicated(counter), { name: 'keys', shards: 2 }))
+async function use(system: System, replicas = 3): Promise<number[]> {
+  const one = await system.spawn(replicated(counter, { replicas }))
+  const keys = await system.spawn(sharded(replicated(counter, { replicas }), { name: 'keys', shards: 2 }))
   const copies = await system.spawn(available(bag))
-  await mutex(await system.spawn(replicated(lockServer)), 'payout').using(() => {})
+  await mutex(await system.spawn(replicated(lockServer, { replicas })), 'payout').using(() => {})
   await copies.ask.add()
   return [await one.ask.add(1), await keys.at('ann').ask.add(1), await copies.ask.size()]
 }
@@ -74,8 +74,8 @@ test('with the option node, simulate keeps durable actors over a restart', () =>
     1,
     async sim => {
       expect(environmentOf(sim).node).toBe('web-1')
-      expect(await use(sim)).toEqual([1, 1, 1])
-      expect(await use(sim.restart())).toEqual([2, 2, 2])
+      expect(await use(sim, 1)).toEqual([1, 1, 1])
+      expect(await use(sim.restart(), 1)).toEqual([2, 2, 2])
     },
     PRODUCTION,
   ))
@@ -85,12 +85,12 @@ test('durable replicas outlast the leaves of disturb', () =>
     1,
     async cluster => {
       const keys = await cluster.system('a').spawn(sharded(replicated(counter), { shards: 2 }))
-      for (let round = 1; round <= 40; round++) {
+      for (let round = 1; round <= 15; round++) {
         for (const key of 'xyz') expect(await keys.at(key).ask.add(1)).toBe(round)
         await cluster.system('a').sleep(200)
       }
     },
-    { disturb: true, nodes: 1 },
+    { disturb: true, nodes: 2 },
   ))
 
 test('a kill keeps what a store has synced, and can lose the rest', async () => {

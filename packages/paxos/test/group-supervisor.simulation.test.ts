@@ -9,7 +9,7 @@ import { account } from './fixtures/replicated-actors.ts'
 
 // All nodes and replicas were asked each second, for each group, for ever
 test('where nothing changes, nobody is asked', async () => {
-  const { handlers } = nodeReplicas as unknown as { handlers: { seats: () => unknown } }
+  const { handlers } = nodeReplicas as unknown as { handlers: { seats: (...args: unknown[]) => unknown } }
   const asked = vi.spyOn(handlers, 'seats')
   await simulateNodes(1, async cluster => {
     const a = cluster.system('a')
@@ -17,7 +17,8 @@ test('where nothing changes, nobody is asked', async () => {
     await a.sleep(5_000)
     asked.mockClear()
     await a.sleep(20_000)
-    expect(asked).not.toHaveBeenCalled()
+    // A call with a query is part of the count of all disks, for `health()`.
+    expect(asked.mock.calls.filter(([, , query]) => query === undefined)).toEqual([])
     expect(await ref.ask.deposit(1)).toBe(1)
   })
 })
