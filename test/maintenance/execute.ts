@@ -2,11 +2,7 @@
 import { InvalidCall, type ReplicaMoveOptions, TroupeError } from '@troupe/actors'
 import { type SimulatedNodes, type Simulation, SimulationFailed } from '@troupe/actors/testing'
 import { Random } from '../../packages/paxos/test/simulation/random.ts'
-import {
-  copyDisk,
-  eraseDisk,
-  simulateWithDisks,
-} from '../harness/disks.ts'
+import { copyDisk, eraseDisk, simulateWithDisks } from '../harness/disks.ts'
 import { problemsIn, type Step, stepFor } from './advice.ts'
 import { application, type Call } from './application.ts'
 import { Checker } from './checker.ts'

@@ -6,12 +6,7 @@ import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { damageNextLoad } from '../../packages/paxos/test/fixtures/damaged-load.ts'
 import { askStore, nodeReplicasOf, startStored } from '../../packages/paxos/test/fixtures/replica-internals.ts'
-import {
-  copyDisk,
-  damageDisk,
-  restart,
-  simulateWithDisks,
-} from '../harness/disks.ts'
+import { copyDisk, damageDisk, restart, simulateWithDisks } from '../harness/disks.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',

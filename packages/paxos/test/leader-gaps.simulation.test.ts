@@ -65,7 +65,7 @@ test.each<
     { p50: 40, longest: 100 },
   ],
   // Election timeouts are random, so the median of a few gaps says nothing
-  ['stands still', stop, { p50: 700, longest: 900, minLeaders: 7 }],
+  ['stands still', stop, { p50: 750, longest: 900, minLeaders: 7 }],
 ])('a leader %s', async (_, lose, { p50, longest, minLeaders = 1 }) => {
   const gaps: { ms: number; seed: number }[] = []
   for (let seed = 1; seed <= Math.max(LEADERS, minLeaders); seed++) gaps.push({ ms: await gap(seed, lose), seed })

@@ -17,6 +17,7 @@ import type { BalanceThread } from '../../core/balance/thread.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
+import { dataDirOf } from './disks.ts'
 import type { SimScheduler } from './scheduler.ts'
 import { isUsersActor } from './story.ts'
 import type { SimThread } from './thread.ts'
@@ -148,7 +149,10 @@ export class Disturber {
   }
   async #addGuest(): Promise<void> {
     const cluster = this.#cluster!
-    const joined = cluster.join(cluster.nodes[0]!.world.count, `guest${this.#guests.length + 1}`)
+    // A guest with data on its disks returns under its name, or each leave would cost a group a durable replica.
+    const last = this.#guests.at(-1)?.name
+    const hasData = this.#scheduler.disks.paths.some(path => path.startsWith(`${dataDirOf(last ?? '')}/`))
+    const joined = cluster.join(cluster.nodes[0]!.world.count, hasData ? last : `guest${this.#guests.length + 1}`)
     const guest = cluster.nodes.at(-1)!
     // The test cannot listen on a guest, and would miss the faults there. After its end, a guest that is leaving only
     // reports that the other nodes have closed.

@@ -75,10 +75,7 @@ export async function simulateNodes<T>(
     throw new InvalidCall(`simulateNodes: nodes is ${String(nodes)}; it must be a whole number from 1 to 26`)
   const count = options.threads === undefined ? 2 : setup.count
   const counts = Array.from({ length: nodes }, () => count)
-  return await runCluster(
-    { seed, counts, ...setup },
-    async cluster => await run(toPublicApi(cluster, count)),
-  )
+  return await runCluster({ seed, counts, ...setup }, async cluster => await run(toPublicApi(cluster, count)))
 }
 
 /**

@@ -13,12 +13,7 @@ import { SystemScope } from '../../core/context/scope.ts'
 import { scopeOwner } from '../../core/turns/scope-owner.ts'
 import { Rollout, type Upgraded, type UpgradeOptions } from '../../core/upgrade/rollout.ts'
 import type { Events } from '../../api/events.ts'
-import {
-  aboveZero,
-  checkLimits,
-  checkThreadOptions,
-  type SystemOptions,
-} from '../../system/options/options.ts'
+import { aboveZero, checkLimits, checkThreadOptions, type SystemOptions } from '../../system/options/options.ts'
 import type { AutoNodeOptions } from '../../system/options/auto-options.ts'
 import type { NodeOptions } from '../../system/options/node-options.ts'
 import { checkOffloadOptions } from '../../system/options/offload-options.ts'
