@@ -1,4 +1,4 @@
-// After SIGTERM, a handler that hangs keeps nothing from being saved or moved in the 10 s that `docker stop` allows.
+// After SIGTERM, a handler that hangs keeps nothing from being saved or moved within a deadline that fits `docker stop`.
 import { after, behavior, node, type Ref, select } from '@troupe/actors'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
@@ -25,7 +25,7 @@ const HANGS: Record<string, (ref: Ref<typeof clerk>) => unknown> = {
 describe.each(Object.keys(HANGS))('with %s that hangs', how => {
   async function terminate(sim: Simulation, ref: Ref<typeof clerk>): Promise<void> {
     for (const event of ['log', 'deadLetter', 'fault'] as const) sim.on(event, () => {})
-    await sim.leaveOnSignal()
+    await sim.leaveOnSignal({ deadline: 8_000 })
     await ref.ask.add()
     HANGS[how]!(ref)
     await sim.sleep(100)

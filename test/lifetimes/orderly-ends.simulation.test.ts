@@ -204,14 +204,12 @@ describe.each(Object.keys(ENDS))('%s', end => {
 
 describe('a tell that is being handled', () => {
   test.each([
-    [7_500, undefined, 0, [0]],
-    [11_000, undefined, 1, []],
-    [11_000, 25_000, 0, [0]],
-    [25_000, 25_000, 1, []],
-  ])('and takes %i ms lets SIGTERM with the deadline %s exit with %i', (ms, deadline, code, handled) =>
+    [11_000, 0, [0]],
+    [25_000, 1, []],
+  ])('and takes %i ms lets SIGTERM exit with %i', (ms, code, handled) =>
     simulate(22, async sim => {
       warningsOf(sim)
-      await sim.leaveOnSignal({ deadline })
+      await sim.leaveOnSignal()
       ;(await sim.spawn(sharded(persistent(worker)))).at('a').tell.work(0, ms)
       await sim.sleep(1_000)
       expect([await sim.sigterm(), done]).toEqual([code, handled])

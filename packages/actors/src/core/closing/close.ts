@@ -168,8 +168,7 @@ export class Close {
     const { platform } = this.#core
     const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
     const until = platform.now() + messagesMs
-    const { handlerMs = Infinity } = this.#ending.deadline
-    const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= Math.min(lastStallMs, handlerMs)
+    const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
     // Services end first, so that a handler's send recalls them. Only then do they read their channels to the end.
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
@@ -178,8 +177,7 @@ export class Close {
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
     // The turn of an earlier tell gets as long as a job. Its last seconds are those of the caused messages.
-    const tellsUntil = Math.min(jobs.until, platform.now() + handlerMs) - CAUSED_MESSAGES_MS
-    const tells = { isLate: () => platform.now() >= tellsUntil, blockedMs }
+    const tells = { isLate: () => platform.now() >= jobs.until - CAUSED_MESSAGES_MS, blockedMs }
     const tellsEnded = hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
     await Promise.all([this.finishJobs(jobs), tellsEnded, other])
     const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)

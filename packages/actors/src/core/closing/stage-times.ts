@@ -15,8 +15,6 @@ export interface Deadline {
   at: number
   /** False if the program has set no deadline. The shutdown then goes on past `at` while it makes progress. */
   readonly isFirm: boolean
-  /** How long a handler may hold up the moves and the hooks, if that is less than the deadline allows. */
-  readonly handlerMs?: number | undefined
 }
 
 /** The times of the stages in their order, each in ms from now. */

@@ -143,7 +143,7 @@ export async function leaveNode(
 ): Promise<Drained> {
   const noticeEnd = core.platform.now() + NOTICE_MS
   const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
-  const order = { ...drainOrder(core, until, 'leave'), handlerMs: ending.deadline.handlerMs }
+  const order = drainOrder(core, until, 'leave')
   const drained = drainNode(core, ending, order)
   // On the last node no service can follow its actor, so none should take further jobs while the drain waits for steps.
   const settled = core.nodes.hosting.some(({ state }) => state === 'up') ? drained : Promise.resolve()

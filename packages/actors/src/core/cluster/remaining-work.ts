@@ -24,8 +24,6 @@ export interface DrainOrder {
   readonly cutAt: number
   /** After this time, no work is awaited. */
   readonly lastCall: number
-  /** If set, a leave cuts a turn after this time already. */
-  readonly handlerMs?: number | undefined
   /** A leave drains twice. From the `last` drain on, no actor may start on the node. */
   readonly stage: 'drain' | 'leave' | 'last'
   /** The behaviors that had actors on the node after the previous round. Undefined if that is not known. */
@@ -50,7 +48,7 @@ export class RemainingWork {
    */
   limitTurns(movable: () => Cell[]): () => void {
     const core = this.#core
-    const { until, lastCall, stage, handlerMs = Infinity } = this.#order
+    const { until, lastCall, stage } = this.#order
     if (stage !== 'leave' || until === Infinity) return () => {}
     let earlier = new Map<Cell, number>()
     const check = (): void => {
@@ -61,9 +59,7 @@ export class RemainingWork {
       earlier = new Map(cells.map(cell => [cell, cell.turns]))
     }
     const stepMs = (until - lastCall) / 2
-    const delays = [-stepMs, 0, stepMs].map(ms => lastCall + ms - core.platform.now())
-    if (handlerMs < delays[0]!) delays.push(0, handlerMs)
-    const cancels = delays.map(ms => core.later(ms, check))
+    const cancels = [-stepMs, 0, stepMs].map(ms => core.later(lastCall + ms - core.platform.now(), check))
     return () => cancels.forEach(cancel => cancel())
   }
 

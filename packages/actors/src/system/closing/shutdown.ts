@@ -66,8 +66,6 @@ export class Shutdown {
   cluster: ClusterMember | undefined
   /** Set once the process ends for another reason than a call of the program. */
   cause: 'signal' | 'idle' | undefined
-  /** The `handlerMs` of each deadline from now on. */
-  handlerMs: number | undefined
   /** True if the shutdown has cut a job, a shield or a step. */
   hasCutWork = false
   readonly #core: HostingThread
@@ -221,7 +219,7 @@ export class Shutdown {
   }
 
   #deadlineIn(ms: number, isFirm = true): Deadline {
-    return { at: this.#core.platform.now() + ms, isFirm, handlerMs: this.handlerMs }
+    return { at: this.#core.platform.now() + ms, isFirm }
   }
   #ending(deadline: Deadline, messages: Ending['messages'], isOvertaken: () => boolean): Ending {
     const { threads, hooksOn, actorsOn, onActorsStopped } = this.#process

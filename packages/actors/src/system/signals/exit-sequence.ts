@@ -21,10 +21,7 @@ import type { Shutdown } from '../closing/shutdown.ts'
 
 /** The options of `system.leaveOnSignal`. */
 export interface SignalOptions {
-  /**
-   * The time from the signal to the exit, in ms. Keep it below what your platform allows.
-   * @default 25,000, of which a running handler gets 7,000
-   */
+  /** The time from the signal to the exit, in ms. Keep it below what your platform allows. @default 25,000 */
   readonly deadline?: number | undefined
   /** How long it goes on serving while it is not ready, so that a load balancer notices, in ms. @default 0 */
   readonly delay?: number | undefined
@@ -65,8 +62,6 @@ export interface ExitingProcess {
 const DEFAULT_DEADLINE_MS = 25_000
 /** After this time, actors move although requests still run. `docker stop` kills a process after 10 s. */
 const REQUESTS_ALONE_MS = 1_000
-/** Without a `deadline`, a handler is cut after this time, so that moves and hooks end within those 10 s. */
-const DEFAULT_HANDLER_MS = 7_000
 const MAX_DEADLINE_MS = 2 ** 31 - 1
 const CLOSED_EARLY =
   'close() was called during the shutdown, so actors that had not moved have ended. leaveOnSignal closes the system itself: remove that call'
@@ -100,7 +95,6 @@ export class ExitSequence {
     const { shutdown } = this.#system
     this.#endsAt = this.#process.now() + deadline
     shutdown.cause = 'signal'
-    if (this.#options.deadline === undefined) shutdown.handlerMs = DEFAULT_HANDLER_MS
     await this.#leave()
     this.#hasLeft = true
     await this.#stage('closing', after ? this.#times.closeLimitMs : this.remainingMs, () =>
