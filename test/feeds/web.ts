@@ -120,7 +120,7 @@ export class Web {
     const serve = async (): Promise<void> => {
       const request = new Request(url, { ...init, headers, signal: hungUp.signal })
       hungUp.signal.addEventListener('abort', () => request) // a Request follows its signal only while it is referenced
-      const response = await server.fetch(request)
+      const response = await server.fetch(request, server)
       const stream = response.body && new ReadableStream({ start: to => void (body = to), cancel: cut })
       transmit(() => resolve(new Response(stream, response)))
       for await (const chunk of response.body ?? []) transmit(() => body!.enqueue(chunk as Uint8Array))

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { createSystem, Expired, type Keyed, refusal, type System } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
-import { anyone, door, gateway, type GatewayOptions } from '@troupe/actors/http'
+import { anyone, door, gateway, type GatewayOptions, serve } from '@troupe/actors/http'
 import { keysOf, persistent } from '@troupe/actors/persistent'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
@@ -40,7 +40,11 @@ afterAll(async () => {
 const identify = ({ headers }: Request) => user(headers.get('cookie')!)
 const JSON_TYPE = { 'content-type': 'application/json' }
 const FILE_TYPE = { 'content-type': 'application/octet-stream' }
-const exposed = { reads: ['history', 'find'], calls: ['say', 'put', 'stream', 'lines'], events: { said } } as const
+const exposed = {
+  reads: ['history', 'find'],
+  calls: ['say', 'put', 'stream', 'lines', 'numbers'],
+  events: { said },
+} as const
 
 // ── the table ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -227,10 +231,50 @@ test.each(['pool', 'singleton', 'available everywhere'])('enter refuses the next
   await expect(members.ask.secret()).rejects.toMatchObject({ status: 403 })
 })
 
-test('an enter that returns false refuses', async () => {
-  const { post } = openRooms(rooms, 'isMember')
+test.each(['isMember', 'member'] as const)('an enter that returns false or null refuses: %s', async enter => {
+  const { post } = openRooms(rooms, enter as 'isMember')
   const statuses = ['ann', 'bob'].map(async cookie => (await post('room/boolean/say', { cookie })).status)
   expect(await Promise.all(statuses)).toEqual([200, 403])
+})
+
+test('the types refuse an enter that returns undefined for a stranger', () => {
+  // @ts-expect-error -- undefined admits
+  door(rooms, { allow: user, enter: 'lookUp' })
+  expect(door(rooms, { allow: user, enter: 'member' })).toBeDefined()
+})
+
+test('the log says where a public call belongs that enter has refused', async () => {
+  await openRooms(rooms).post('room/hint/say', { cookie: 'bob' })
+  await expect.poll(() => logged.join()).toMatch(/'admit' has refused a call of 'say'.*second door/)
+})
+
+test.each(['admit', 'isMember'] as const)("a removed member's streamed reply ends, and no other: %s", async enter => {
+  const api = gateway(system, { room: door(rooms, { ...exposed, allow: user, enter }) }, { identify })
+  const key = `stream of ${enter}`
+  await rooms
+    .at(key)
+    .with({ caller: user('bob') })
+    .ask.join()
+  const streamOf = (cookie: string) =>
+    client(api, { headers: () => ({ cookie }) })
+      .room.at(key)
+      .ask.numbers()
+  const [ofAnn, ofBob] = [await streamOf('ann'), await streamOf('bob')]
+  const readUpTo = async (last: number, numbers: AsyncIterable<number>): Promise<void> => {
+    for await (const number of numbers) if (number === last) break
+  }
+  await rooms.at(key).ask.remove('bob')
+  const staying = readUpTo(60, ofAnn)
+  await expect(readUpTo(60, ofBob)).rejects.toMatchObject({ status: 403, ran: 'yes' })
+  await staying
+})
+
+test('a key that no store can hold gets a 400, and starts no actor', async () => {
+  const { post } = openRooms(await system.spawn(sharded(persistent(room), { name: 'long rooms', shards: 1 })))
+  const statuses = ['a%00', 'é'.repeat(501), 'é'.repeat(500)].map(
+    async key => (await post(`room/${key}/say`, { cookie: 'ann' })).status,
+  )
+  expect(await Promise.all(statuses)).toEqual([400, 400, 200])
 })
 
 test('a member who is removed while the body of a call is on its way is refused', async () => {
@@ -289,9 +333,12 @@ test.each([
   ['bad-gateway', 502],
   ['not-implemented', 501],
   ['rejected', 409],
+  ['expired', 409],
+  ['stopped', 409],
 ])('the refusal %s arrives with its text and the status %i', async (code, status) => {
   const { it } = client(gateway(system, { it: door(banks.at('a'), { calls: ['refuse'], allow: anyone }) }))
   await expect(it.ask.refuse(code)).rejects.toMatchObject({ status, code, message: 'our own text', ran: 'yes' })
+  await expect(it.ask.refuse(code)).rejects.toSatisfy(refusal(code).is)
 })
 
 // ── who calls ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -333,6 +380,21 @@ test('identify gets a forwarded address only if the gateway knows its proxies', 
   expect(await addressOf({ proxies: 0 }, '10.0.0.1', forwarded)).toBe('10.0.0.1')
   expect(await addressOf({}, '203.0.113.1', forwarded)).toBe('203.0.113.1')
   expect(await addressOf({}, '10.0.0.1')).toBe('10.0.0.1')
+})
+
+test.each([
+  [{}, '127.0.0.1'],
+  [{ proxies: 1 }, '192.0.2.1'],
+])('serve passes a forwarded address on only if the gateway knows its proxies: %o', async (options, expected) => {
+  const server = await serve(
+    {
+      gateway: gateway(system, {}, { base: '/api', ...options }),
+      fetch: (_, more) => new Response((more as { address: string }).address),
+    },
+    0,
+  )
+  onTestFinished(() => server.close())
+  expect(await (await fetch(server.url, { headers: { 'x-forwarded-for': '192.0.2.1' } })).text()).toBe(expected)
 })
 
 test('a guessable Idempotency-Key is refused from a caller who has neither an identity nor a certain address', async () => {

@@ -22,6 +22,9 @@ type Ctx = Context<{ members: string[]; callers: string[] }>
 const record = (ctx: Ctx): string => (ctx.state.callers.push(user.of(ctx)), 'secret')
 
 export const write = goroutine(import.meta, 'write', (_ctx, line: string, out: Sender<string>) => out.send(line))
+export const count = goroutine(import.meta, 'count', async (ctx, out: Sender<number>) => {
+  for (let number = 0; ; number++) await out.send(number).then(() => ctx.sleep(10))
+})
 export const room = behavior(import.meta, {
   name: 'members-room',
   state: () => ({ members: ['ann'], callers: [] as string[] }),
@@ -30,6 +33,8 @@ export const room = behavior(import.meta, {
       if (!ctx.state.members.includes(user.of(ctx))) throw NotMember()
     },
     isMember: ctx => ctx.state.members.includes(user.of(ctx)),
+    member: ctx => ctx.state.members.find(name => name === user.of(ctx)) ?? null,
+    lookUp: ctx => ctx.state.members.find(name => name === user.of(ctx)),
     join: ctx => void ctx.state.members.push(user.of(ctx)),
     remove: (ctx, name: string) => void (ctx.state.members = ctx.state.members.filter(one => one !== name)),
     announce: ctx => said.emit(ctx, 'secret'),
@@ -43,10 +48,12 @@ export const room = behavior(import.meta, {
       return record(ctx)
     }),
     lines: ctx => ctx.produce(write, record(ctx)),
+    numbers: ctx => ctx.produce(count),
   },
   options: {
     admit: { readonly: true },
     isMember: { readonly: true },
+    member: { readonly: true },
     history: { readonly: true },
     find: { readonly: true },
   },

@@ -211,6 +211,7 @@ const http: Entry = {
         'Problem',
         'SaysNotWhatItTakes',
         'SaysNotWhichKeys',
+        'AdmitsOnUndefined',
         'StaysInside',
       ],
     },

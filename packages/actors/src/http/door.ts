@@ -47,6 +47,17 @@ type KeyGuard<T, Allow, Key, Enter, AllKeys> = T extends Group
       ? SaysNotWhichKeys
       : unknown
   : unknown
+/** The compile-time error shown when `enter` may return a value or `undefined`, as a lookup does. Both would admit. */
+export interface AdmitsOnUndefined<Name> {
+  readonly 'undefined admits the caller, so let this handler return true or false': Name
+}
+type EnterGuard<Reply, Name> = unknown extends Reply
+  ? unknown
+  : undefined extends Reply
+    ? [Reply] extends [void | false | null]
+      ? unknown
+      : AdmitsOnUndefined<Name>
+    : unknown
 type SignalsIn<H> = H extends { readonly signal: { readonly '~signals': infer Names } } ? Names & string : never
 /** Makes `signals` a required option of a door that exposes the `signal` of a workflow. */
 type SignalGuard<H, C> = 'signal' extends C
@@ -130,8 +141,8 @@ export interface DoorOptions<
   /** Events that can be followed, by the names that callers use for them. @default none */
   events?: E
   /**
-   * A handler that is asked before each read, call and feed of this door. If it refuses or returns `false`, the caller
-   * gets nothing. Make it `readonly`.
+   * A handler that is asked before each read, call and feed of this door. If it refuses or returns `false` or `null`, the
+   * caller gets nothing. Make it `readonly`.
    * @default `allow` alone decides
    */
   enter?: N
@@ -174,7 +185,10 @@ export function door<
   const S extends SignalsIn<H> = never,
 >(
   to: T,
-  options: DoorOptions<H, R, C, E, K, U, A, N, O, S> & NoInfer<KeyGuard<T, A, K, N, O> & SignalGuard<H, C>>,
+  options: DoorOptions<H, R, C, E, K, U, A, N, O, S> &
+    NoInfer<
+      KeyGuard<T, A, K, N, O> & SignalGuard<H, C> & (N extends keyof H ? EnterGuard<ClientReply<H[N]>, N> : unknown)
+    >,
 ): Door<
   { readonly [M in keyof Pick<H, R | C>]: (...args: OnlySignals<H[M], ClientArguments<H[M]>, S>) => ClientReply<H[M]> },
   R,

@@ -346,9 +346,9 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     const core = this.#core
     core.emit('log', { actor: 'gateway', level, text: escapeControls(text), data: core.failures.portable(error) })
   }
-  /** Returns the address by which the limits know a request's caller. */
+  /** Returns the caller's address as `identify` gets it. */
   addressOf(incoming: Incoming): string | undefined {
-    return this.#admission.addressOf(incoming)
+    return this.#admission.certainAddressOf(incoming)
   }
 
   #warn(text: string, error: unknown): void {

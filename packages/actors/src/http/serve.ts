@@ -6,8 +6,9 @@
 // - A connection that sends no request in time is closed.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import { callerAddress } from './access/address.ts'
+import { callerAddress, certainAddress } from './access/address.ts'
 import { answerFrom, type HttpAnswer, writeAnswer } from './answer.ts'
+import { warnOnce } from '../client/warn-once.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { checkOption } from '../core/option-checks.ts'
 import { gatewaysOf } from '../system/gateways.ts'
@@ -20,7 +21,11 @@ import { isWebSocket, refuseUpgrade } from './feeds/upgrades.ts'
 
 /** An object that answers a Request with a Response: a gateway, or an application of Hono or a similar framework. */
 export interface Fetching {
-  /** Answers a request. `more.address` is the caller's address, also behind proxies. @default required */
+  /**
+   * Answers a request. `more.address` is the caller's address. Behind a proxy, it is the proxy's unless `gateway` has
+   * the option `proxies`.
+   * @default required
+   */
   fetch(request: Request, more?: unknown): Response | Promise<Response>
   /** A gateway to serve beside `fetch`. It gets all requests below its `base`. @default none */
   readonly gateway?: Gateway<unknown>
@@ -125,7 +130,10 @@ async function forwardToFetch(
       incoming: request,
       outgoing: response,
       get address(): string | undefined {
-        return gateway === undefined ? callerAddress(incoming, undefined) : gateway.addressOf(incoming)
+        const address = gateway === undefined ? certainAddress(incoming, undefined) : gateway.addressOf(incoming)
+        if (address === undefined && gateway === undefined)
+          warnOnce("serve: a forwarded address is not trusted. Pass serve a gateway with the option 'proxies'")
+        return address ?? callerAddress(incoming, 0)
       },
     }
     const answered = await api.fetch(incoming.requestWithBody(), more)

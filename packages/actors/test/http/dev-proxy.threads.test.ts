@@ -61,7 +61,7 @@ test.for([
 
   let [streams, isSilent] = [0, false]
   async function proxy(url: string, init: RequestInit): Promise<Response> {
-    const response = await api.fetch(new Request(url, init))
+    const response = await api.fetch(new Request(url, init), { fetch: api.fetch })
     const pipe = new TransformStream({ transform: (chunk, out) => void (isSilent || out.enqueue(chunk)) })
     streams++
     isSilent = false

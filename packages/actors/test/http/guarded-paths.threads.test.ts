@@ -308,14 +308,25 @@ describe('a server that is not node:http', () => {
 
   test('that names no handler refuses shared streams, logs what to write, and redirects other spellings', async () => {
     const { api, logged } = await createApi({ base: '/api' })
-    expect((await api.fetch(feed('/admin/x/read'), info)).status).toBe(503)
+    for (const context of [info, undefined]) expect((await api.fetch(feed('/admin/x/read'), context)).status).toBe(503)
     await expect.poll(() => logged).toEqual([expect.stringContaining('fetch: handler')])
     const url = 'http://localhost/api/%61dmin/a%2fb/c/read?args=[]'
     const { status, headers } = await api.fetch(new Request(url), info)
     expect([status, new URL(headers.get('location')!, url).href]).toEqual([
       308,
-      'http://localhost/api/admin/a/b/c/read?args=[]',
+      'http://localhost/api/admin/a/b/c/read?args=[]&troupe-redirected',
     ])
+  })
+
+  test('behind a proxy that decodes paths redirects once, and then logs what to write', async () => {
+    const { api, logged } = await createApi({ base: '/api' })
+    const proxied = (url: string | URL, context = {}): Promise<Response> =>
+      api.fetch(new Request(String(url).replace('%40', '@')), context)
+    const url = 'http://localhost/api/notes/a%40b/read'
+    const next = new URL((await proxied(url)).headers.get('location')!, url)
+    expect((await proxied(next)).status).toBe(400)
+    await expect.poll(() => logged).toEqual([expect.stringContaining('fetch: handler')])
+    expect(await (await proxied(url, { fetch: api.fetch })).json()).toBe('key a@b')
   })
 })
 

@@ -141,8 +141,8 @@ test('the key in a query passes the middleware of its path, and an ambiguous key
   for (const path of guarded) expect(await statusOf(path), path).toBe(403)
   expect(await statusOf('/bob/name?troupe-key=ann')).toBe(400)
   // as the client of 0.8.0 sends them
-  const old = ['/news/today/name', '/bob%40x/name', '/https%3A//x/y/name', '/q8//9A%3D/name']
-  expect(await Promise.all(old.map(statusOf))).toEqual([200, 200, 400, 400])
+  const old = ['/news/today/name', '/bob%40x/name', '/u%3A1/c/name', '/q8/9A%3D/name', '/https%3A//x/y/name']
+  expect(await Promise.all(old.map(statusOf))).toEqual([200, 200, 200, 200, 400])
 })
 
 test('a feed behind a second nginx, which buffers it, reports that, and a slow one does not', async ({ skip }) => {

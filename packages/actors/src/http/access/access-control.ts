@@ -5,7 +5,8 @@
 import type { Identity, IdentityKind, Knock, Rule } from '../../api/identity.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { InvalidCall, Refusal } from '../../core/errors.ts'
-import type { OpenDoor, ExposedHandler } from '../door.ts'
+import { nameProblem } from '../../store/names.ts'
+import { type ExposedHandler, type OpenDoor, protocolOf } from '../door.ts'
 import type { DismissalWatch } from './dismissals.ts'
 import { Denied, notFound } from '../problem.ts'
 
@@ -77,7 +78,10 @@ function keyOfCaller(door: OpenDoor, who: Identity | undefined): string {
 }
 function refOf(door: OpenDoor, key: string | undefined): ActorRef {
   try {
-    return door.ref(key)
+    const ref = door.ref(key)
+    const problem = key !== undefined && protocolOf(ref).isPersistent ? nameProblem('the key', key) : undefined
+    if (problem !== undefined) throw new Denied(400, 'bad-request', problem)
+    return ref
   } catch (error) {
     if (error instanceof InvalidCall) throw new Denied(400, 'bad-request', 'the key is not a well-formed string')
     throw error

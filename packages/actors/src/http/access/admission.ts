@@ -176,7 +176,7 @@ export class Admission {
   /** Anonymous callers without an address would share a guessable Idempotency-Key, and so get each other's replies. */
   #checkKeyOfAnonymous(incoming: Incoming): void {
     const key = incoming.header('idempotency-key')
-    if (!key || incoming.isLocal === true || isRandomKey(key) || this.#certainAddressOf(incoming) !== undefined) return
+    if (!key || incoming.isLocal === true || isRandomKey(key) || this.certainAddressOf(incoming) !== undefined) return
     throw new Denied(400, 'bad-request', 'other callers could guess this Idempotency-Key: use a random UUID, or log in')
   }
 
@@ -201,7 +201,7 @@ export class Admission {
   }
   #callIdentify(incoming: Incoming, request: Request): ReturnType<NonNullable<GatewayOptions['identify']>> {
     const identify = this.#options.identify!
-    const address = (): string | undefined => this.#certainAddressOf(incoming)
+    const address = (): string | undefined => this.certainAddressOf(incoming)
     const peer = {
       get address() {
         return address()
@@ -211,7 +211,8 @@ export class Admission {
     return context ? context.runInAsyncScope(identify, undefined, request, peer) : identify(request, peer)
   }
 
-  #certainAddressOf(incoming: Incoming): string | undefined {
+  /** Returns the caller's address, unless it comes from a header that the caller may have written. */
+  certainAddressOf(incoming: Incoming): string | undefined {
     const address = this.#options.address?.(incoming.request()) ?? certainAddress(incoming, this.#options.proxies)
     if (address === undefined && this.addressOf(incoming) !== undefined)
       this.#warn("a forwarded address is not trusted. Say how many proxies you have: the gateway's option 'proxies'")

@@ -8,6 +8,8 @@ import { decodeSegment } from './access-control.ts'
 
 /** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. Or it names an exact key. */
 export const UNUSUAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))|troupe-key/
+/** Marks the URL of a redirect to a canonical path. A proxy that decodes paths would otherwise cause a loop. */
+export const REDIRECTED_PARAMETER = 'troupe-redirected'
 /** An escaped slash in a key that is not beside `.` or `..`, which a URL would resolve. */
 const HARMLESS_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
 /** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */

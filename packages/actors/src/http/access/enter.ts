@@ -3,11 +3,17 @@
 // Invariants:
 // - No verdict is kept. So whatever starts after the actor has removed a member is refused, at every gateway.
 // - It is asked as late as possible: after a call's body has arrived, and once a feed would hear of a dismissal.
+// - It is asked again while a streamed reply has values to send.
 import type { ActorRef } from '../../core/actors/ref.ts'
+import { TroupeError } from '../../core/errors.ts'
+import { within } from '../../runtime/offload/time-limit.ts'
 import { askHandler, askInSession } from '../calls/call.ts'
 import { discardReply } from '../calls/streamed-reply.ts'
 import { Denied, notRun } from '../problem.ts'
 import type { AuthorizedRequest } from './access-control.ts'
+
+/** How long a verdict of `enter` holds for a streamed reply, and how long a value waits for the next verdict. */
+const RECHECK_MS = 250
 
 interface EnterOptions {
   /** The actor's ref, if a certain copy of it must decide. */
@@ -37,5 +43,29 @@ export async function enter(request: AuthorizedRequest, options: EnterOptions = 
       : askInSession(ref, handler, [], limits, { before: session, key: undefined }).then(({ reply }) => reply)
   const reply = await asked.catch((error: unknown) => Promise.reject(notRun(error)))
   discardReply(reply)
-  if (reply === false) throw new Denied(403, 'forbidden', 'this is not for you')
+  if (reply === false || reply === null) throw new Denied(403, 'forbidden', 'this is not for you')
+}
+/** True if `enter` has rejected because of its handler, and not because the actor has not answered. */
+export const isRefusalOfEnter = (error: unknown): boolean =>
+  error instanceof Denied || (error instanceof Error && error.cause instanceof TroupeError && error.cause.ran === 'yes')
+
+/**
+ * Returns the check that a streamed reply awaits before each value. It rejects once `enter` has refused the caller. A
+ * value waits only briefly for a busy actor, whose turn may be the stream's producer.
+ */
+export function recheckOf(request: AuthorizedRequest): () => Promise<void> {
+  let dueAt = performance.now() + RECHECK_MS
+  let isRefused = false
+  const note = (error?: unknown): void => {
+    isRefused = isRefusalOfEnter(error)
+    dueAt = isRefused ? Infinity : performance.now() + RECHECK_MS
+  }
+  return async () => {
+    if (performance.now() >= dueAt) {
+      dueAt = Infinity
+      const verdict = enter(request).then(() => note(), note)
+      await within(RECHECK_MS, verdict)
+    }
+    if (isRefused) throw new Denied(403, 'forbidden', 'this is no longer for you', { ran: 'yes' })
+  }
 }

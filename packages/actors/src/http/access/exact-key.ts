@@ -13,8 +13,8 @@ export const KEY_PARAMETER = 'troupe-key'
 const IN_QUERY = /(?:^|&)troupe-key=([^&]*)/
 /** Matches a path that has nothing in the place of its key, as after `/cart/${id}/items` with an empty id. */
 const EMPTY_KEY = /^[^/]*\/\/[^/]*$/
-/** Matches a character that Troupe's clients escape in a key, and that a decoding proxy does not. */
-const DECODED = /[$&+,:;=@[\]]/
+/** Matches a path whose key has a colon and a single slash. */
+const MERGED_URL = /:\/[^/]+\//
 
 const withoutExtraSlashes = (key: string): string => key.split(/[/\\]/).filter(Boolean).join('/')
 
@@ -37,12 +37,11 @@ export function withExactKey(path: string, query: string | undefined): string {
 }
 
 /**
- * Throws Denied for a call of the client of 0.8.0, which sends no exact key, if a proxy has decoded a key with a slash.
- * Such a proxy also merges slashes. `Prefer: resumable` marks the calls of Troupe's clients.
+ * Throws Denied for a call of the client of 0.8.0, which sends no exact key, if a proxy has turned the `%3A//` of a URL
+ * in its key into `:/`. `Prefer: resumable` marks the calls of Troupe's clients, which never send a plain `:` in a key.
  */
 export function refuseAmbiguousKey(incoming: Incoming, path: string): void {
-  const key = path.slice(path.indexOf('/') + 1, path.lastIndexOf('/'))
-  if (key.includes('/') && DECODED.test(key) && incoming.header('prefer')?.includes('resumable') === true)
+  if (MERGED_URL.test(path) && incoming.header('prefer')?.includes('resumable') === true)
     throw new Denied(
       400,
       'bad-request',

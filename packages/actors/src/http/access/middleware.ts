@@ -9,7 +9,7 @@
 // - `identify` sees the headers and the async context as the middleware has left them, and no token that the
 //   middleware has not seen.
 // - The gateway's limits bound the copies of a connection, and a feed leaves nothing here once it is checked.
-// - Another spelling that cannot be checked is redirected. Feeds from the network that cannot be checked are refused.
+// - Another spelling that cannot be checked is redirected, once. Feeds that cannot be checked are refused.
 import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'
 import { within } from '../../runtime/offload/time-limit.ts'
 import type { HttpAnswer } from '../answer.ts'
@@ -21,6 +21,7 @@ import {
   mountPathOf,
   pathOfUrl,
   queryOfUrl,
+  REDIRECTED_PARAMETER,
   segmentsOf,
   UNUSUAL_URL,
   withoutDoubleSlashes,
@@ -118,9 +119,17 @@ export class MiddlewareChecks {
       if (passed !== undefined) return void (incoming.passed = passed.incoming)
       this.#warnOfSilence()
     }
+    if (new URLSearchParams(query).has(REDIRECTED_PARAMETER)) {
+      this.#warnOnce(
+        'a redirect in vain',
+        'a request was refused, as a proxy or an adapter changes its path, and the gateway cannot check it with your ' +
+          'middleware. Pass paths on unchanged, or write api.fetch(request, { ...info, fetch: handler }) (reported once)',
+      )
+      throw new Denied(400, 'bad-request', `a proxy changes the path ${canonical}; the server's log says what to do`)
+    }
     // the location is relative, as the framework may have stripped a prefix
     const depth = pathOfUrl(incoming.target).slice(this.#deps.base.length).split('/').length - 2
-    const location = `./${'../'.repeat(depth)}${canonical}${query ? `?${query}` : ''}`
+    const location = `./${'../'.repeat(depth)}${canonical}?${query ? `${query}&` : ''}${REDIRECTED_PARAMETER}`
     const body = `write this path as ${canonical}, with its key as encodeURIComponent gives it\n`
     return { status: 308, headers: { location, 'content-type': 'text/plain' }, body }
   }
@@ -136,7 +145,7 @@ export class MiddlewareChecks {
   forStream(incoming: Incoming): MessageCheck | undefined {
     const route = this.#routeOf(incoming)
     if (typeof route !== 'string') return this.#checkOfMessages(route)
-    if (route === 'own' || !isFromNetwork(incoming)) return undefined
+    if (route === 'own') return undefined
     // a marked request has no carrier only if its caller has left
     if (!isMarked(incoming))
       this.#warnOnce(
@@ -281,11 +290,6 @@ function isFromOtherRoute(url: string, path: string): boolean {
   const [door = '', ...rest] = path.split('/')
   const named = segmentsOf(url)
   return !door.includes('%') && !segmentsOf(`${door}/${rest.at(-1) ?? door}`).every(part => named.includes(part))
-}
-/** False for a Request that the program has made itself, as a test does. */
-function isFromNetwork(incoming: Incoming): boolean {
-  const { headers } = incoming.request()
-  return incoming.address !== undefined || isMarked(incoming) || headers.has('host') || headers.has('user-agent')
 }
 
 /** True for the statuses with which a login or a rate limit usually answers. Others may mean a missing route. */

@@ -19,8 +19,8 @@ import { type CallInput, readInput } from './arguments.ts'
 import { answerOf, askInSession, reencode, requestedTimeoutOf } from './call.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type CallerTest, dismissed } from '../access/dismissals.ts'
-import { enter } from '../access/enter.ts'
-import { protocolOf } from '../door.ts'
+import { enter, isRefusalOfEnter } from '../access/enter.ts'
+import { type ExposedHandler, protocolOf } from '../door.ts'
 import { asDenied, type CallOutcome, Idempotency, isRandomKey } from './idempotency.ts'
 import type { Incoming } from '../incoming.ts'
 import { CallKeys } from './keys.ts'
@@ -57,6 +57,8 @@ export class Calls {
   readonly #rechecked: RecheckedCalls
   /** The calls of identified callers that actors have yet to answer. */
   readonly #running = new Set<RunningCall>()
+  /** The handlers for which the log has said that `enter` guards them. */
+  readonly #explained = new WeakSet<ExposedHandler>()
 
   /** `problem` converts an error into the document that a caller may see. */
   constructor(system: System, limiter: Limiter, rechecked: RecheckedCalls, problem: (error: unknown) => Problem) {
@@ -90,8 +92,23 @@ export class Calls {
   async #enter(incoming: Incoming, request: AuthorizedRequest, input: CallInput): Promise<EnteredInput> {
     const deadline = requestedTimeoutOf(incoming, DEFAULT_WAIT_MS, MAX_WAIT_MS)
     const startedAt = this.#core.platform.now()
-    await enter(request, { deadline, session: incoming.header(SESSION_HEADER) }).finally(this.#limiter.countWaiting())
+    const done = this.#limiter.countWaiting()
+    try {
+      await enter(request, { deadline, session: incoming.header(SESSION_HEADER) })
+    } catch (error) {
+      if (isRefusalOfEnter(error)) this.#explainRefusal(request)
+      throw error
+    } finally {
+      done()
+    }
     return Object.assign(input, { enterMs: this.#core.platform.now() - startedAt })
+  }
+  /** A `join` behind `enter` can never succeed, and only its author knows that it is one. */
+  #explainRefusal({ name, door, handler }: AuthorizedRequest): void {
+    if (handler!.isRead || this.#explained.has(handler!)) return
+    this.#explained.add(handler!)
+    const text = `door '${name}': '${door.enter}' has refused a call of '${handler!.name}'. If strangers may call it, put it on a second door with allKeys: true (reported once)`
+    this.#core.emit('log', { actor: 'gateway', level: 'info', text, data: undefined })
   }
 
   async #once(incoming: Incoming, request: AuthorizedRequest, key: string): Promise<HttpAnswer> {

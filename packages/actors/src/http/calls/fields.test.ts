@@ -34,3 +34,22 @@ test('a validator without a JSON Schema gets single values, and no repeated name
   expect(await new Fields(new URLSearchParams('a=x')).validate(opaque)).toEqual({ value: { a: 'x' } })
   expect(await new Fields(new URLSearchParams('a=x&a=y')).validate(opaque)).toMatchObject({ issues: [{ path: ['a'] }] })
 })
+
+test.each([
+  ['a list', z.array(z.string()), 'tag=a', undefined],
+  ['a list', z.array(z.string()), 'tag=a&tag=b', undefined],
+  ['a list with a fallback', tags, 'tag=a', undefined],
+  ['a string with a fallback', z.string().catch('none'), 'tag=a', 'a'],
+  ['a string that is split', z.string().transform(text => text.split(',')), 'tag=a,b', ['a', 'b']],
+  ['a string that is split early', z.preprocess((text: string) => text.split(','), tags), 'tag=a', ['a']],
+])(
+  'without a JSON Schema, %s is read rightly, or the issue says what to install (%#)',
+  async (_, tag, query, value) => {
+    const { validate } = z.object({ tag })['~standard']
+    const result = await new Fields(new URLSearchParams(query)).validate({
+      '~standard': { version: 1, vendor: 'other', validate },
+    })
+    const issues = [{ path: ['tag'], message: expect.stringContaining('install @valibot/to-json-schema') }]
+    expect(result).toEqual(value === undefined ? { issues } : { value: { tag: value } })
+  },
+)

@@ -2,8 +2,10 @@
 //
 // Invariants:
 // - A schema gets a list only where its JSON Schema has one, so it cannot join the values or fall back to a default.
+// - A list that the JSON Schema does not show is refused, and not read as its fallback.
 // - No value is dropped, except a duplicate, and the hidden field that stands before a ticked checkbox.
-import type { Schema, Validated } from '../../api/takes.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { keysOfIssue, type Schema, type Validated } from '../../api/takes.ts'
 import { setField } from '../../core/values/fields.ts'
 import { type Json, JsonSchemas } from '../openapi/json-schemas.ts'
 
@@ -41,11 +43,34 @@ export class Fields {
       if (!hasOneMeaning(values) && types.length > 0) repeated.push(name)
       return !hasOneMeaning(values)
     })
-    if (repeated.length === 0) return await schema['~standard'].validate(fields)
-    const message = 'the name is repeated, but openapi.json has no list here. Send one value, or JSON as ?args='
-    return { issues: repeated.map(name => ({ message, path: [name] })) }
+    const isUntyped = (name: string): boolean => typesOf(name).includes('any')
+    if (repeated.length > 0) return refuse(repeated, repeated.some(isUntyped) ? `${REPEATED}. ${UNTYPED}` : REPEATED)
+    const result = await schema['~standard'].validate(fields)
+    const mayBeList = (name: string): boolean =>
+      isUntyped(name) && (fails(result, name) || Array.isArray(fieldOf(result, name)))
+    const suspects = Object.keys(fields).filter(mayBeList)
+    if (suspects.length === 0) return result
+    const lists = Object.fromEntries(suspects.map(name => [name, this.#values.get(name)]))
+    try {
+      const asLists = await schema['~standard'].validate({ ...fields, ...lists })
+      const differs = (name: string): boolean => !isDeepStrictEqual(fieldOf(result, name), fieldOf(asLists, name))
+      const misread = suspects.filter(name => !fails(asLists, name) && (fails(result, name) || differs(name)))
+      return misread.length === 0 ? result : refuse(misread, UNTYPED)
+    } catch {
+      return result // a transform that throws for a list takes a string
+    }
   }
 }
+
+const REPEATED = 'the name is repeated, but openapi.json has no list here. Send one value, or JSON as ?args='
+const UNTYPED =
+  'A list in a form or a query needs a JSON Schema: on the server, install @valibot/to-json-schema, or use zod 4.2 or later (not zod/mini)'
+const refuse = (names: readonly string[], message: string): Validated<never> => ({
+  issues: names.map(name => ({ message, path: [name] })),
+})
+const fails = ({ issues }: Validated<unknown>, name: string): boolean =>
+  issues?.some(issue => keysOfIssue(issue)[0] === name) === true
+const fieldOf = (result: Validated<unknown>, name: string): unknown => Object(Object(result).value)[name]
 
 /** True if the last value says all that the values say. */
 const hasOneMeaning = (values: readonly string[]): boolean =>

@@ -8,6 +8,7 @@ import { randomUUID } from 'node:crypto'
 import type { Identity } from '../../api/identity.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type CallerTest, dismissed } from '../access/dismissals.ts'
+import { recheckOf } from '../access/enter.ts'
 import type { Limiter } from '../access/limits.ts'
 import type { Incoming } from '../incoming.ts'
 import { Denied } from '../problem.ts'
@@ -59,6 +60,7 @@ export class OpenReplies {
       throw error
     }
     this.#byTicket.set(ticket, { stream, who, scope: scopeOf(request), isResumable })
+    if (request.door.enter !== undefined) stream.beforeValue = recheckOf(request)
     if (incoming.isLocal !== true) stream.watchReader()
   }
 

@@ -57,6 +57,8 @@ export class ReplyStream implements AsyncIterable<string> {
   /** The message that has come from the channel, until `next` returns it. */
   #received: FeedMessage | undefined
   #wake: (() => void) | undefined
+  /** Awaited before each value. If it rejects, the reply ends with that error. */
+  beforeValue: (() => Promise<void>) | undefined
   /** Called once, when the reply has ended in any way. */
   onEnd: (() => void) | undefined
   /** Called to close the connection of a caller that is cut off. The code that writes to the connection sets it. */
@@ -117,6 +119,7 @@ export class ReplyStream implements AsyncIterable<string> {
     this.#isReceiving = true
     try {
       const { done, value } = await this.#reader.receive()
+      if (done !== true && this.beforeValue !== undefined) await this.beforeValue()
       this.#received = done === true ? { event: 'end', data: 'true' } : { data: jsonOf(value, 'value') }
     } catch (error) {
       this.#received = { event: 'problem', data: this.#problem(error) }
