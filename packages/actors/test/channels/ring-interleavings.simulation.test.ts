@@ -11,6 +11,9 @@ const FIRST_SEED = Number(process.env['FIRST_SEED'] ?? 1)
 const THREADS = 4
 /** No thread waits for another, so each ends after a bounded number of accesses, wherever the others have stopped. */
 const MAX_ACCESSES = 3_000
+/** The flag in a cell that ends its segment, and the place of the next segment's address in a header. */
+const GROWN = 4
+const NEXT_BYTE = 80
 
 type Operation = 'push' | 'pop' | 'close' | 'seal' | 'empty'
 const OPERATIONS: Operation[] = [...Array<Operation>(12).fill('push'), ...Array<Operation>(12).fill('pop')]
@@ -28,7 +31,9 @@ function decode({ bytes, end, tag }: Encoded): number {
 
 function search(seed: number, isRelaxed?: (method: string, offset: number) => boolean): void {
   const random = new Random(seed)
-  const capacity = 1 + random.below(3)
+  // In half of the runs, the ring starts with one cell, and grows once or twice.
+  const grows = seed % 4 < 2
+  const capacity = 1 + random.below(grows ? 7 : 3)
   // The model changes at the instruction by which an operation takes effect.
   const queue: number[] = []
   let [isEnded, isFrozen] = [false, false]
@@ -36,11 +41,14 @@ function search(seed: number, isRelaxed?: (method: string, offset: number) => bo
   const values: (number | undefined)[] = []
   const lengths: number[][] = Array.from({ length: THREADS }, () => [])
   const onChange: MemoryOptions['onChange'] = (thread, byte, word) => {
-    if (byte === address && (Number(word) & 1) === 1) isFrozen = true
-    else if (byte === address) {
+    const flags = typeof word === 'bigint' ? new Int32Array(BigInt64Array.of(word).buffer)[1]! & 7 : 0
+    if (flags === GROWN) return
+    if (segments.has(byte - NEXT_BYTE)) segments.add(Number(word))
+    else if (segments.has(byte) && (Number(word) & 1) === 1) isFrozen = true
+    else if (segments.has(byte)) {
       memory.useReads(memory.threads[thread]!)
       values[thread] = queue.shift()
-    } else if (typeof word === 'bigint' && (new Int32Array(BigInt64Array.of(word).buffer)[1]! & 3) !== 0) isEnded = true
+    } else if (flags !== 0) isEnded = true
     else if (typeof word === 'bigint') {
       expect({ isEnded, hasRoom: queue.length < capacity }).toEqual({ isEnded: false, hasRoom: true })
       queue.push(values[thread]!)
@@ -51,7 +59,8 @@ function search(seed: number, isRelaxed?: (method: string, offset: number) => bo
     onChange,
     isRelaxed: isRelaxed && ((method, byte) => isRelaxed(method, byte - address)),
   })
-  const { address } = Ring.create(memory.plainArena(THREADS), capacity)!
+  const { address } = Ring.create(memory.plainArena(THREADS), capacity, grows ? 1 : capacity)!
+  const segments = new Set([address])
 
   const perform = (thread: ModelThread, ring: Ring, operation: Operation, value: number): void => {
     const { id } = thread

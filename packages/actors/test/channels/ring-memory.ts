@@ -9,6 +9,7 @@ type View = Int32Array | Uint8Array | BigInt64Array
 type Clock = number[]
 export type Method = 'load' | 'store' | 'compareExchange' | 'or'
 const METHODS: readonly Method[] = ['load', 'store', 'compareExchange', 'or']
+const SLABS = 1024
 const INTERRUPT = Symbol('interrupt')
 
 interface Access {
@@ -47,7 +48,7 @@ export class ModelThread {
 }
 
 export class ModelMemory {
-  readonly buffer = new ArrayBuffer(64 * 1024)
+  readonly buffer = new ArrayBuffer(256 * 1024)
   readonly threads: ModelThread[]
   readonly #options: MemoryOptions
   readonly #released = new Map<number, Clock>()
@@ -105,8 +106,11 @@ export class ModelMemory {
   }
   #watch(thread: ModelThread, view: View): View {
     const proxy = new Proxy(view, {
-      get: (_, key) =>
-        key === 'length' ? view.length : this.#step(thread, () => this.#read(thread, view, Number(key))),
+      get: (_, key) => {
+        if (key === 'length') return view.length
+        if (key === 'fill') return (...args: [never, number, number]) => this.#step(thread, () => view.fill(...args))
+        return this.#step(thread, () => this.#read(thread, view, Number(key)))
+      },
       set: (_, key, value) => (this.#step(thread, () => this.#write(thread, view, Number(key), value as never)), true),
     })
     this.#targets.set(proxy, view)
@@ -136,6 +140,10 @@ export class ModelMemory {
         clock[other] = Math.max(clock[other]!, time)
     if (method === 'store' || view[at] !== before) this.#released.set(first, [...clock])
     if (view[at] !== before) this.#options.onChange(thread.id, first, view[at]!)
+    // A slab that goes back to the arena may be used in any way afterwards.
+    const slabBytes = this.buffer.byteLength / SLABS
+    if (method === 'store' && at < SLABS)
+      for (let byte = at * slabBytes; byte < (at + 1) * slabBytes; byte++) this.#atomicSizes.delete(byte)
     clock[thread.id]!++
     return result
   }

@@ -27,7 +27,7 @@ describe('no thread waits for a third one', () => {
     }),
   )
 
-  test.each([1, 4])('a blocked thread with a waiter holds up other receivers for 50 ms, with capacity %i', capacity =>
+  test.each([1, 4])('a blocked thread with a waiter holds up other receivers for 2 ms, with capacity %i', capacity =>
     onRings(async cores => {
       const [sender, blocked, receiver] = everywhere<number>(cores, capacity)
       const late = blocked!.receive()
@@ -37,7 +37,7 @@ describe('no thread waits for a third one', () => {
       const startedAt = cores.sim.now()
       for (const n of upTo(10)) await sender!.send(n)
       expect((await received).map(({ value }) => value)).toEqual(upTo(10))
-      expect(cores.sim.now() - startedAt).toSatisfy((ms: number) => ms >= 49 && ms < 90)
+      expect(cores.sim.now() - startedAt).toSatisfy((ms: number) => ms < 10)
       release()
       await sender!.send(10)
       expect(await late).toEqual({ value: 10 })
@@ -327,7 +327,7 @@ describe('a channel returns to a ring', () => {
       expect(hasRing(home!)).toBe(true)
     }))
 
-  test('a channel gets a ring with more cells when its values have outgrown the first', () =>
+  test('a ring grows when its values have outgrown its first cells', () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 1_000_000)
       for (const n of upTo(3_000)) expect(sender!.trySend(n)).toBe(true)

@@ -188,6 +188,11 @@ export class Home {
     return value
   }
 
+  /** Removes the first values of the buffer, which have left it through shared memory. */
+  removeFirst(count: number): void {
+    this.#returned = Math.max(0, this.#returned - count)
+    for (; count > 0; count--) this.buffer.shift()
+  }
   /** Takes back the value of a stopped receiver, ahead of later values, even if the channel is full or closed. */
   putBack(value: HeldValue): void {
     const { buffer, core, chan } = this

@@ -6,8 +6,8 @@
 //
 // Invariants:
 // - While a ring is open, the home has no values, waiters, credit or loans, and the gauge counts no slot.
-// - The waiters of a sealed ring queue at the home again. The home serves none until all have, or their threads are
-//   overdue, and then restores their order of arrival.
+// - The waiters of a sealed ring queue at the home again. The home serves none until all have, or for
+//   MAX_REQUEUE_MS, and then restores their order of arrival.
 import { WAKE } from '../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { Alarm } from '../timers.ts'
@@ -17,19 +17,19 @@ import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { encoded } from './packed-value.ts'
 import { Carrier, retain } from './value.ts'
 import type { Wait, WaitQueue } from './waiter.ts'
-import { chooseWay, type HomeReason } from './way-choice.ts'
+import { chooseWay, type HomeReason, MAX_CHEAP_BACKLOG } from './way-choice.ts'
 import { Port } from './ring/port.ts'
 import type { Requeued, RingHold, RingLocation, Rings } from './ring/rings.ts'
-import { OVERDUE_AFTER_MS, RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
+import { RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
 
-/** A ring starts with at most this many cells, and one that is outgrown is followed by one with GROWTH times as many. */
+/** A ring starts with at most this many cells. */
 const FIRST_CELLS = 1024
-const GROWTH = 8
 /** A small capacity gets spare cells, for the values that `trySend` sends to waiting receivers. */
 const MIN_CELLS = 64
 /** A ring that has carried fewer values did not pay, so the delay before the next one doubles, up to MAX_DELAY_MS. */
 const MIN_USEFUL_VALUES = 256
 const MAX_DELAY_MS = 1_000
+const MAX_REQUEUE_MS = 50
 /** A home that has received this many of its own values in a row gives up its ring. The number doubles each time. */
 const FIRST_LOCAL_VALUES = 256
 
@@ -43,6 +43,8 @@ export class RingControl {
   #stayTimer: Alarm | undefined = undefined
   /** How many values must leave the buffer before the rest fit into a ring. */
   #misfits = 0
+  /** How many of the values that the latest ring was opened with must still be received before another ring opens. */
+  #copiedValues = 0
   #localValuesToSeal = FIRST_LOCAL_VALUES
   /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
   #awaited: { readonly threads: Set<number>; readonly cancelTimer: () => void } | undefined = undefined
@@ -79,6 +81,7 @@ export class RingControl {
   }
   onValueTaken(): void {
     if (this.#misfits > 0 && --this.#misfits === 0) this.retry()
+    if (this.#copiedValues > 0 && --this.#copiedValues === 0) this.retry()
   }
   /** Call this when the home moves away, or has no peers any more. */
   stop(): void {
@@ -98,25 +101,26 @@ export class RingControl {
     const error = home.noSender ?? home.noReceiver ?? chan.broken ?? chan.producerError
     const way = chooseWay('home', [
       this.#misfits > 0 && 'misfit',
+      this.#copiedValues > 0 && 'copiedBacklog',
       peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
       (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
       (home.pauses > 0 || home.loans !== undefined) && 'returnedValue',
       (peers.placement.leaving || home.core.channels.closed !== undefined) && 'leaving',
       (error !== undefined || hasDoubts || chan.stream?.needsHome === true) && 'failure',
       (senders.first?.wasOvertaken === true || receivers.first?.wasOvertaken === true) && 'overtaken',
-    ])
+    ], home.buffer.count)
     return way === 'ring'
   }
   /** Returns true if the channel has a ring afterwards. */
   tryOpen(): boolean {
     const home = this.#home
-    const { chan, buffer, capacity, room } = home
+    const { chan, capacity, room } = home
     this.#isWanted = true
     this.isOpening = this.#canOpen() && home.granted > 0
     if (this.isOpening) home.peers!.revoke()
     if (this.isOpening || !this.#canOpen() || !room!.isSettled) return chan.port !== undefined
     if ([...home.senders, ...home.receivers].some(waiter => waiter.needsHold)) return false
-    const cells = Math.min(Math.max(capacity, MIN_CELLS), Math.max(FIRST_CELLS, GROWTH * buffer.count))
+    const cells = Math.min(Math.max(capacity, MIN_CELLS), FIRST_CELLS)
     const hold = this.#rings.create(home.peers!.entry, cells)
     if (hold !== undefined && this.#fill(hold) && room!.lend(hold.seats.address)) return this.#use(hold)
     hold?.ring.abandon()
@@ -148,7 +152,8 @@ export class RingControl {
   }
   #use(hold: RingHold): true {
     const { chan, core, buffer, room, receivers, senders } = this.#home
-    while (buffer.count > 0) buffer.shift()
+    this.#copiedValues = buffer.count - MAX_CHEAP_BACKLOG
+    this.#home.removeFirst(buffer.count)
     room!.publish()
     this.#watch(hold)
     const port = (chan.way = new Port(chan, this.#rings, hold))
@@ -160,7 +165,7 @@ export class RingControl {
   }
   #watch(hold: RingHold): void {
     const { chan } = this.#home
-    if (hold.ring.cells > FIRST_CELLS) hold.shrink = () => chan.needHome('oversized')
+    if (chan.capacity > FIRST_CELLS) hold.shrink = () => chan.needHome('oversized')
     this.#rings.sweepLater(hold)
   }
   #delayNext(): void {
@@ -224,6 +229,7 @@ export class RingControl {
     const scratch = this.#rings.remaining
     ring.empty(scratch, () => buffer.push(retain(scratch.borrow(core))))
     home.room!.takeBack(buffer.count)
+    this.#copiedValues = Math.min(this.#copiedValues - ring.received, buffer.count)
     for (const waiter of receivers) home.receivers.add(waiter)
     for (const waiter of senders) home.senders.add(waiter)
     this.#dismissSeats(port.hold, receivers.length + senders.length > 0)
@@ -259,7 +265,7 @@ export class RingControl {
       if (seats.isParked(seat, RECEIVERS) || seats.isParked(seat, SENDERS)) parked.add(thread)
     }
     if (parked.size === 0) return
-    this.#awaited = { threads: parked, cancelTimer: core.later(OVERDUE_AFTER_MS, () => this.#resume()) }
+    this.#awaited = { threads: parked, cancelTimer: core.later(MAX_REQUEUE_MS, () => this.#resume()) }
     home.pauses++
     home.areSendersPaused = true
   }
@@ -319,7 +325,7 @@ function sortByArrival(queue: WaitQueue): void {
 }
 
 export function applyReason(chan: Chan, port: Port, reason: HomeReason): void {
-  if (chooseWay('ring', [reason]) === 'home') leaveRing(chan, port)
+  if (chooseWay('ring', [reason], port.ring.count) === 'home') leaveRing(chan, port)
 }
 /** Seals a channel's ring. The home takes its values back, and any other thread sends its waits to the home. */
 function leaveRing(chan: Chan, port: Port): void {

@@ -1,29 +1,31 @@
 import { expect, test } from 'vitest'
 import { chooseWay, type HomeReason } from './way-choice.ts'
 
-const TABLE: Record<HomeReason, [fromRing: string, fromHome: string]> = {
-  sealed: ['home', 'ring'],
-  order: ['home', 'ring'],
-  threadEnded: ['home', 'ring'],
-  unshared: ['home', 'ring'],
-  localUse: ['home', 'ring'],
-  oversized: ['home', 'ring'],
-  otherNode: ['home', 'home'],
-  misfit: ['home', 'home'],
-  inTransit: ['home', 'home'],
-  returnedValue: ['home', 'home'],
-  overtaken: ['home', 'home'],
-  leaving: ['home', 'home'],
-  failure: ['home', 'home'],
+const TABLE: Record<HomeReason, [fromRing: string, fromRingWithBacklog: string, fromHome: string]> = {
+  sealed: ['home', 'home', 'ring'],
+  order: ['home', 'home', 'ring'],
+  threadEnded: ['home', 'home', 'ring'],
+  unshared: ['home', 'home', 'ring'],
+  localUse: ['home', 'ring', 'ring'],
+  oversized: ['home', 'ring', 'ring'],
+  otherNode: ['home', 'home', 'home'],
+  misfit: ['home', 'home', 'home'],
+  copiedBacklog: ['home', 'home', 'home'],
+  inTransit: ['home', 'home', 'home'],
+  returnedValue: ['home', 'home', 'home'],
+  overtaken: ['home', 'ring', 'home'],
+  leaving: ['home', 'home', 'home'],
+  failure: ['home', 'home', 'home'],
 }
 
 test.each(Object.keys(TABLE) as HomeReason[])(
   "the reason '%s' puts a channel's buffer where the table says",
   reason => {
-    expect([chooseWay('ring', [reason]), chooseWay('home', [false, reason])]).toEqual(TABLE[reason])
+    const fromRing = [1_024, 1_025].map(backlog => chooseWay('ring', [reason], backlog))
+  expect([...fromRing, chooseWay('home', [false, reason], 0)]).toEqual(TABLE[reason])
   },
 )
 
 test("a channel's buffer belongs in a ring if no reason applies", () => {
-  expect([chooseWay('ring', []), chooseWay('home', [false, false])]).toEqual(['ring', 'ring'])
+  expect([chooseWay('ring', [], 0), chooseWay('home', [false, false], 1e6)]).toEqual(['ring', 'ring'])
 })

@@ -5,6 +5,7 @@
 //   So there is no lock, and a thread that is terminated leaves nothing half done.
 // - An empty slab goes back to the arena. So do the slabs of a thread that is vacated: it has exited, all other threads
 //   have stopped using its memory (`Rings.threadEnded`), and no ring is between two homes, where nobody could do that.
+// - The exception is a run that a thread takes in the name of another, to extend a ring of that thread.
 // - A thread that follows an address without a seat in that ring announces the address first (a hazard pointer).
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 
@@ -85,7 +86,7 @@ export class Arena {
     if (slab.usedBlocks > 0 || (withRoom.length === 1 && slab.blockBytes <= this.#slabBytes)) return
     withRoom.splice(withRoom.lastIndexOf(slab), 1)
     this.#slabs[slab.index] = undefined
-    this.#release(slab.index, Math.ceil(slab.blockBytes / this.#slabBytes))
+    this.freeRun(address, slab.blockBytes)
   }
   /** True if this thread has allocated the block. */
   isOwn(address: number): boolean {
@@ -98,23 +99,34 @@ export class Arena {
     return taken * this.#slabBytes
   }
 
-  /** Takes the lowest free slabs, so that the pages that have been touched are used again. */
+  /** Like `allocate`, but the memory belongs to the thread that has allocated `beside`. Any thread can free it. */
+  allocateRun(bytes: number, beside: number): number {
+    return this.#takeRun(bytes, Atomics.load(this.words, OWNERS + (beside >> this.#slabShift))) << this.#slabShift
+  }
+  freeRun(address: number, bytes: number): void {
+    this.#release(address >> this.#slabShift, Math.ceil(bytes / this.#slabBytes))
+  }
+
   #addSlab(blockBytes: number, withRoom: Slab[]): boolean {
-    const count = Math.ceil(blockBytes / this.#slabBytes)
+    const first = this.#takeRun(blockBytes, this.threads.thread + 1)
+    if (first !== 0) withRoom.push((this.#slabs[first] = new Slab(first, blockBytes)))
+    return first !== 0
+  }
+  /** Takes the lowest free slabs, so that the pages that have been touched are used again. Returns the first, or 0. */
+  #takeRun(bytes: number, taker: number): number {
+    const count = Math.ceil(bytes / this.#slabBytes)
     let first = Math.ceil(TABLE_BYTES / this.#slabBytes)
     for (let index = first; index - first < count; index++) {
-      if (index < SLABS && this.#tryTake(index)) continue
+      if (index < SLABS && this.#tryTake(index, taker)) continue
       this.#release(first, index - first)
-      if (index === SLABS) return false
+      if (index === SLABS) return 0
       first = index + 1
     }
-    withRoom.push((this.#slabs[first] = new Slab(first, blockBytes)))
-    return true
+    return first
   }
-  #tryTake(index: number): boolean {
+  #tryTake(index: number, taker: number): boolean {
     const owner = Atomics.load(this.words, OWNERS + index)
-    if (!this.#isFree(owner)) return false
-    return Atomics.compareExchange(this.words, OWNERS + index, owner, this.threads.thread + 1) === owner
+    return this.#isFree(owner) && Atomics.compareExchange(this.words, OWNERS + index, owner, taker) === owner
   }
   #isFree(owner: number): boolean {
     return owner === 0 || this.isVacated(owner - 1)

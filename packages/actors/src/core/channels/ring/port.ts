@@ -4,7 +4,7 @@
 // Invariants:
 // - No value or slot is on its way to a waiter. So a waiter is withdrawn, and a select is decided, without a message.
 // - While values or slots are available, as many parked threads have been woken, earliest first, or have a timer.
-// - A thread's waiters are served in order, and none ahead of a senior waiter of another thread (seats.ts).
+// - A thread's waiters are served in order, and none ahead of a senior waiter of another thread that answers (seats.ts).
 // - The home's port also serves the operations that other threads had sent to the home before they found the ring.
 // - Whatever the ring cannot do seals it. The home then takes its values and waiters back (../ring-control.ts).
 import { WAKE } from '../../frames/channel-frame.ts'
@@ -36,6 +36,8 @@ const MIN_CAPACITY_FOR_NAPS = 16
 const MAX_UNCHECKED_OPERATIONS = 32
 /** After a poll for an answer has failed, the next ones are skipped. Their number doubles with each failure, up to this. */
 const MAX_SKIPPED_POLLS = 1024
+/** A waiter goes to the home once its thread has been late for so long in all, each time losing its turn. */
+const MAX_LATE_MS = 50
 /** The delay before a select that another channel has claimed is tried again. */
 const CLAIM_RETRY_MS = 1
 /** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
@@ -260,7 +262,12 @@ export class Port implements Way<Wait> {
     if (!this.#isAttached()) return 0
     if (isTry) return this.#seats.waiters(side) + remoteWaits
     if (queue.first !== undefined || remoteWaits > 0 || queue.held !== undefined) return Infinity
-    return this.#seats.hasSeniorBefore(side, undefined, this.#core.platform.now()) ? Infinity : 0
+    return this.#reservedForSeniors(side, undefined)
+  }
+  /** Overdue threads never keep all slots, or they would stop the other senders. */
+  #reservedForSeniors(side: Side, arrival: number | undefined): number {
+    const reserved = this.#seats.reservedForSeniors(side, arrival, this.#core.platform.now())
+    return reserved === Infinity ? reserved : Math.min(reserved, this.#chan.capacity >> 1)
   }
   #noteTry(queue: PortQueue): void {
     queue.hasTried = true
@@ -386,8 +393,9 @@ export class Port implements Way<Wait> {
     let obstacle: Obstacle = 'none'
     for (let waiter = queue.first; waiter !== undefined && this.#isAttached();) {
       const hasRivals = yieldsToSeniors && this.#seats.parkedThreads(side) > 1
-      if (hasRivals && this.#seats.hasSeniorBefore(side, waiter.arrival, this.#core.platform.now())) return 'behind'
-      const outcome = side === SENDERS ? this.#admit(queue, waiter) : this.#deliver(queue, waiter)
+      const reserved = hasRivals ? this.#reservedForSeniors(side, waiter.arrival) : 0
+      if (reserved === Infinity) return 'behind'
+      const outcome = side === SENDERS ? this.#admit(queue, waiter, reserved) : this.#deliver(queue, waiter)
       if (outcome === 'blocked') return obstacle === 'none' ? 'behind' : obstacle
       if (outcome === 'sealed') this.#chan.needHome('sealed')
       if (outcome === 'claimed') obstacle = outcome
@@ -411,8 +419,8 @@ export class Port implements Way<Wait> {
     else waiter.ended()
     return outcome
   }
-  #admit(queue: PortQueue, waiter: Waiter): RingOutcome | 'claimed' {
-    let outcome = this.ring.room(0)
+  #admit(queue: PortQueue, waiter: Waiter, reserved: number): RingOutcome | 'claimed' {
+    let outcome = this.ring.room(reserved)
     if (outcome === 'blocked' || outcome === 'sealed') return outcome
     const scratch = this.#rings.outgoing
     let failure: Error | undefined
@@ -424,7 +432,7 @@ export class Port implements Way<Wait> {
     }
     // A user's codec may have ended the wait.
     const claim = waiter.queue === queue ? this.#claim(queue, waiter) : 'ok'
-    if (claim === 'held' && outcome === 'ok' && failure === undefined) outcome = this.#push(scratch, 0)
+    if (claim === 'held' && outcome === 'ok' && failure === undefined) outcome = this.#push(scratch, reserved)
     const isComplete = claim === 'held' && this.#endClaim(queue, waiter, outcome)
     this.#dropEncoded(scratch)
     if (!isComplete) return claim === 'held' ? outcome : claim
@@ -522,6 +530,7 @@ export class Port implements Way<Wait> {
     this.#settle(queue)
     if (waitedMs < OVERDUE_AFTER_MS || queue.first !== first || this.ring.available(side === SENDERS) > 0) return
     // A thread that is always late could be overtaken for ever. The home serves its waiter without it.
+    if ((first.lateMs += waitedMs) < MAX_LATE_MS) return
     first.wasOvertaken = true
     this.#chan.needHome('overtaken')
   }

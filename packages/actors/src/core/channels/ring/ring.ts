@@ -1,7 +1,8 @@
 // A bounded queue of encoded values in shared memory, to which any thread sends and from which any thread receives.
 //
 // Positions count the values, in steps of 2. Each has a cell of 64 bits: a stamp (the position after it, once it is filled)
-// and the address of the value. Cells are reused lap after lap.
+// and the address of the value. Cells are reused lap after lap. If they are full below the capacity, a sender links a larger
+// segment of cells, with its own HEAD and TAIL. No value is copied: receivers follow once they have emptied the earlier one.
 //
 // Invariants:
 // - Each operation takes effect by one atomic instruction, and needs no later step. So no thread ever waits for another,
@@ -10,7 +11,8 @@
 //   that cell's position.
 // - A receiver copies the value at HEAD, and then advances HEAD. If that fails, it drops the copy, which may be torn.
 // - A cell is filled again, and a block is freed, only after HEAD has passed its value.
-// - CLOSED and SEALED are flags in the first free cell, so they compete with senders for it. No cell is filled after them.
+// - CLOSED, SEALED and GROWN are flags in the first free cell, so they compete with senders for it. No cell of the segment
+//   is filled after them. NEXT is set before GROWN.
 // - FROZEN in HEAD stops all receivers. The channel's home then takes the remaining values, and sets IS_EMPTIED.
 //
 // Memory ordering, by JavaScript's memory model. All words of the header and the cells are accessed with Atomics, and each
@@ -28,12 +30,13 @@ import { type Arena, log2 } from './arena.ts'
 /** 'closed' and 'sealed' are final. A sealed ring takes no more values, because its channel goes back to its home. */
 export type RingOutcome = 'ok' | 'blocked' | 'closed' | 'sealed'
 
-// The words of the header. Receivers write to its first cache line, and senders to its second.
+// The words of a segment's header. Receivers write to its first cache line, and senders to its second.
 const HEAD = 0
 const TAIL = 16
 const IS_EMPTIED = 17
 const CELLS = 18
 const SIZE = 19
+const NEXT = 20
 const HEADER_BYTES = 128
 
 const STEP = 2
@@ -42,12 +45,15 @@ const CELLS_PER_LINE = 8
 const FROZEN = 1
 const CLOSED = 1
 const SEALED = 2
-const FLAGS = CLOSED | SEALED
+const GROWN = 4
+const FLAGS = CLOSED | SEALED | GROWN
+/** Each segment has this many times the cells of the one before it. */
+const GROWTH = 4
 
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */
 const TAG_BITS = 2
-/** A larger value takes the home's way, whose memory goes back to the system after use. */
-const MAX_VALUE_BYTES = 256 * 1024 - 4
+/** A value may take this share of the arena. A larger one takes the home's way, whose memory goes back to the system. */
+const MAX_VALUE_SHARE = 1 / 16
 /** Up to this many bytes, a loop copies faster than a call. */
 const MAX_LOOP_COPY_BYTES = 96
 
@@ -73,6 +79,27 @@ export interface Takers {
   readonly takers: number
 }
 
+/** One thread's handle of a segment. The positions in its memory count from `base`. */
+class Segment {
+  readonly at: number
+  readonly firstCell: number
+  readonly size: number
+  readonly base: number
+  next: Segment | undefined = undefined
+  constructor({ words }: Arena, address: number, base: number) {
+    this.at = address >> 2
+    this.firstCell = Atomics.load(words, this.at + CELLS) >> 3
+    this.size = Atomics.load(words, this.at + SIZE)
+    this.base = base
+  }
+  static clear({ words, longWords }: Arena, address: number, cells: number, size: number): void {
+    longWords.fill(0n, cells >> 3, (cells >> 3) + size)
+    for (const word of [HEAD, TAIL, IS_EMPTIED, NEXT]) Atomics.store(words, (address >> 2) + word, 0)
+    Atomics.store(words, (address >> 2) + CELLS, cells)
+    Atomics.store(words, (address >> 2) + SIZE, size)
+  }
+}
+
 /** One thread's handle of a ring. */
 export class Ring {
   readonly address: number
@@ -84,8 +111,11 @@ export class Ring {
   readonly #words: Int32Array
   readonly #at: number
   readonly #capacity: number
-  readonly #firstCell: number
-  readonly #size: number
+  readonly #maxValueBytes: number
+  readonly #first: Segment
+  /** The segments in which this thread has last found HEAD and the first free cell. */
+  #front: Segment
+  #back: Segment
   /** What `#findTail` has found: the first free position, and its cell. Later, it is a lower bound, like `#knownHead`. */
   #tail = 0
   #tailCell = 0n
@@ -105,55 +135,82 @@ export class Ring {
     this.#words = arena.words
     this.#at = address >> 2
     this.#capacity = capacity
-    this.#firstCell = Atomics.load(arena.words, this.#at + CELLS) >> 3
-    this.#size = Atomics.load(arena.words, this.#at + SIZE)
+    this.#maxValueBytes = arena.bytes.length * MAX_VALUE_SHARE - 4
+    this.#first = this.#front = this.#back = new Segment(arena, address, 0)
   }
-  /** A ring with fewer cells than its capacity asks to be sealed when they are full. Undefined if the arena lacks room. */
+  /** Returns undefined if the arena lacks room. */
   static create(arena: Arena, capacity: number, minCells: number = capacity): Ring | undefined {
-    const size = 2 ** Math.ceil(Math.log2(minCells))
+    const size = 2 ** log2(minCells)
     const address = arena.allocate(HEADER_BYTES)
     const cells = address && arena.allocate(8 * size)
     if (cells === 0) return void (address && arena.free(address))
-    arena.longWords.fill(0n, cells >> 3, (cells >> 3) + size)
-    for (const word of [HEAD, TAIL, IS_EMPTIED]) Atomics.store(arena.words, (address >> 2) + word, 0)
-    Atomics.store(arena.words, (address >> 2) + CELLS, cells)
-    Atomics.store(arena.words, (address >> 2) + SIZE, size)
+    Segment.clear(arena, address, cells, size)
     return new Ring(arena, address, capacity)
   }
   /** Frees the ring on the thread that has created it, once no other thread can reach it. */
   destroy(): void {
     this.freeAll()
-    this.#arena.free(this.#firstCell << 3)
+    for (let next = Atomics.load(this.#words, this.#at + NEXT); next !== 0;) {
+      const { at, size } = new Segment(this.#arena, next, 0)
+      next = Atomics.load(this.#words, at + NEXT)
+      this.#arena.freeRun(at << 2, HEADER_BYTES + 8 * size)
+    }
+    this.#arena.free(this.#first.firstCell << 3)
     this.#arena.free(this.address)
   }
 
   /** Loads a position's cell into `halves`. Returns 0 if it is filled, more if it is not yet, and less if it is reused. */
-  #load(position: number): number {
-    cell[0] = Atomics.load(this.#arena.longWords, this.#firstCell + ((position >> 1) & (this.#size - 1)))
-    return (position + STEP - halves[STAMP]!) | 0
+  #load({ firstCell, size, base }: Segment, position: number): number {
+    cell[0] = Atomics.load(this.#arena.longWords, firstCell + (((position - base) >> 1) & (size - 1)))
+    return (position - base + STEP - halves[STAMP]!) | 0
   }
   #head(): number {
-    return Atomics.load(this.#words, this.#at + HEAD) & ~FROZEN
+    for (;;) {
+      const { at, base, next } = this.#front
+      const head = (base + (Atomics.load(this.#words, at + HEAD) & ~FROZEN)) | 0
+      if (next === undefined || head !== next.base) return head
+      this.#front = next
+    }
   }
   #findTail(): void {
+    const back = this.#back
     // A sender starts where it has stopped, and looks at TAIL only if the others are far ahead.
-    let tail = this.#sent.count > 0 ? this.#tail : Atomics.load(this.#words, this.#at + TAIL)
-    for (let lag = this.#load(tail), steps = 1; lag <= 0; lag = this.#load(tail), steps++) {
+    let tail = this.#sent.count > 0 ? this.#tail : (back.base + Atomics.load(this.#words, back.at + TAIL)) | 0
+    for (let lag = this.#load(back, tail), steps = 1; lag <= 0; lag = this.#load(back, tail), steps++) {
       tail = lag === 0 ? (tail + STEP) | 0 : this.#head()
       if (steps !== CELLS_PER_LINE / 2) continue
-      const shared = Atomics.load(this.#words, this.#at + TAIL)
+      const shared = (back.base + Atomics.load(this.#words, back.at + TAIL)) | 0
       if (((shared - tail) | 0) > 0) tail = shared
     }
     this.#tail = tail
     this.#tailCell = cell[0]!
     this.#tailFlags = halves[CONTENT]! & FLAGS
     this.#hasRoom = false
+    if (this.#tailFlags !== GROWN) return
+    this.#back = back.next = new Segment(this.#arena, Atomics.load(this.#words, back.at + NEXT), tail)
+    this.#findTail()
   }
   #swapTail(stamp: number, content: number): boolean {
+    const { firstCell, size, base } = this.#back
     halves[STAMP] = stamp
     halves[CONTENT] = content
-    const at = this.#firstCell + ((this.#tail >> 1) & (this.#size - 1))
+    const at = firstCell + (((this.#tail - base) >> 1) & (size - 1))
     return Atomics.compareExchange(this.#arena.longWords, at, this.#tailCell, cell[0]!) === this.#tailCell
+  }
+  /** Tries once to end the full segment, and to link a larger one. Returns false if the arena has no room for that. */
+  #grow(): boolean {
+    const { at, size } = this.#back
+    if (Atomics.load(this.#words, at + NEXT) === 0) {
+      const nextSize = 2 ** log2(Math.min(GROWTH * size, this.#capacity))
+      const bytes = HEADER_BYTES + 8 * nextSize
+      const next = this.#arena.allocateRun(bytes, this.address)
+      if (next === 0) return false
+      Segment.clear(this.#arena, next, next + HEADER_BYTES, nextSize)
+      if (Atomics.compareExchange(this.#words, at + NEXT, 0, next) !== 0) this.#arena.freeRun(next, bytes)
+    }
+    cell[0] = this.#tailCell
+    this.#swapTail(halves[STAMP]!, halves[CONTENT]! | GROWN)
+    return true
   }
 
   // ── state ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -170,14 +227,16 @@ export class Ring {
   get isEmptied(): boolean {
     return Atomics.load(this.#words, this.#at + IS_EMPTIED) !== 0
   }
-  get cells(): number {
-    return this.#size
+  get hasGrown(): boolean {
+    return Atomics.load(this.#words, this.#at + NEXT) !== 0
   }
   /** The number of values. It is at least the number that were there throughout the call. */
   get count(): number {
+    const back = this.#back
     const head = this.#head()
     this.#findTail()
-    return Math.min(this.#size, (this.#tail - head) >> 1)
+    if (back !== this.#back) return this.count // HEAD may have been in a segment that this thread did not know
+    return Math.min(back === this.#front ? back.size : Infinity, (this.#tail - head) >> 1)
   }
   /** How many sends or receives would not have to wait: all of them, once the ring is closed or sealed. */
   available(toSend: boolean): number {
@@ -202,21 +261,24 @@ export class Ring {
   room(reserved: number, takers?: Takers): RingOutcome {
     this.#findTail()
     if (this.#tailFlags !== 0) return outcomeOf(this.#tailFlags, 'ok')
+    const back = this.#back
     // HEAD only grows, so an earlier reading that leaves room saves a load from the receivers' cache line.
     const known = (this.#tail - this.#knownHead) >>> 1
-    this.#hasRoom = this.#sent.count > 0 && known + reserved < this.#capacity && known < this.#size
+    this.#hasRoom = this.#sent.count > 0 && known + reserved < this.#capacity && known < back.size
     if (this.#hasRoom) return 'ok'
     const head = (this.#knownHead = this.#head())
     this.#freeUpTo(head)
     const count = (this.#tail - head) >> 1
     const excess = count + reserved - this.#capacity
-    if (excess >= 0 && (takers === undefined || count >= this.#size || excess >= takers.takers)) return 'blocked'
-    this.#hasRoom = count < this.#size
-    return this.#hasRoom ? 'ok' : 'sealed'
+    const isFull = (back === this.#front ? count : (this.#tail - back.base) >> 1) >= back.size
+    if (excess >= 0 && (takers === undefined || isFull || excess >= takers.takers)) return 'blocked'
+    if (isFull) return this.#grow() ? this.room(reserved, takers) : 'sealed'
+    this.#hasRoom = true
+    return 'ok'
   }
   /** Sends a value. Its outcomes are those of `room`, and a value for which there is no memory gets 'sealed'. */
   push({ tag, bytes, start, end }: Encoded, reserved: number, takers?: Takers): RingOutcome {
-    const block = end - start > MAX_VALUE_BYTES ? 0 : this.#arena.allocate(4 + end - start)
+    const block = end - start > this.#maxValueBytes ? 0 : this.#arena.allocate(4 + end - start)
     if (block === 0) return 'sealed'
     this.#words[block >> 2] = ((end - start) << TAG_BITS) | tag
     copy(bytes, start, end, this.#arena.bytes, block + 4)
@@ -228,10 +290,11 @@ export class Ring {
       }
       this.#hasRoom = false
       const next = (this.#tail + STEP) | 0
-      if (!this.#swapTail(next, block)) continue
+      const stamp = (next - this.#back.base) | 0
+      if (!this.#swapTail(stamp, block)) continue
       this.sentInARow = this.#tail === this.#nextSent ? this.sentInARow + 1 : 1
       this.#tail = this.#nextSent = next
-      if ((next & (STEP * CELLS_PER_LINE - 1)) === 0) Atomics.store(this.#words, this.#at + TAIL, next)
+      if ((stamp & (STEP * CELLS_PER_LINE - 1)) === 0) Atomics.store(this.#words, this.#back.at + TAIL, stamp)
       this.#sent.push(next)
       this.#sent.push(block)
       return 'ok'
@@ -258,16 +321,23 @@ export class Ring {
   /** Takes the next value, if `reserved` further ones stay. 'closed' means that the ring is also empty. */
   pop(into: Encoded, reserved: number): RingOutcome {
     for (;;) {
-      const head = Atomics.load(this.#words, this.#at + HEAD)
-      if ((head & FROZEN) !== 0) return 'sealed'
-      const lag = this.#load(head)
-      if (lag > 0) return outcomeOf(halves[CONTENT]! & FLAGS, 'blocked')
+      const front = this.#front
+      const word = Atomics.load(this.#words, front.at + HEAD)
+      if ((word & FROZEN) !== 0) return 'sealed'
+      const head = (front.base + word) | 0
+      const lag = this.#load(front, head)
+      if (lag > 0) {
+        if ((halves[CONTENT]! & GROWN) === 0) return outcomeOf(halves[CONTENT]! & FLAGS, 'blocked')
+        this.#findTail()
+        this.#front = front.next!
+        continue
+      }
       if (lag < 0) continue
       const block = halves[CONTENT]! & ~FLAGS
       if (reserved > 0 && this.count <= reserved) return 'blocked'
       this.#read(block, into)
       const next = (head + STEP) | 0
-      if (Atomics.compareExchange(this.#words, this.#at + HEAD, head, next) !== head) continue
+      if (Atomics.compareExchange(this.#words, front.at + HEAD, word, (word + STEP) | 0) !== word) continue
       if (head !== this.#nextReceived) this.receivedInARow = this.ownInARow = 0
       this.#nextReceived = next
       this.receivedInARow++
@@ -279,7 +349,7 @@ export class Ring {
     const { bytes } = this.#arena
     const first = this.#words[block >> 2]!
     // The block may have been reused since its cell was loaded, so its length may be anything.
-    const length = Math.min(first >>> TAG_BITS, MAX_VALUE_BYTES, bytes.length - block - 4)
+    const length = Math.min(first >>> TAG_BITS, this.#maxValueBytes, bytes.length - block - 4)
     if (length > into.bytes.length) into.bytes = new Uint8Array(2 ** log2(length))
     copy(bytes, block + 4, block + 4 + length, into.bytes, 0)
     into.tag = first & ((1 << TAG_BITS) - 1)
@@ -289,14 +359,17 @@ export class Ring {
   /** Seals the ring and stops all receivers. Returns true if no other call has done the latter. */
   #freeze(): boolean {
     this.seal()
-    return (Atomics.or(this.#words, this.#at + HEAD, FROZEN) & FROZEN) === 0
+    const isFirst = (Atomics.or(this.#words, this.#at + HEAD, FROZEN) & FROZEN) === 0
+    for (let later = this.#first.next; later; later = later.next) Atomics.or(this.#words, later.at + HEAD, FROZEN)
+    return isFirst
   }
   /** Freezes the ring, and calls `take` after it has copied each remaining value. Only the channel's home calls this. */
   empty(into: Encoded, take: () => void): void {
     this.#freeze()
     this.#findTail()
-    for (let position = this.#head(), tail = this.#tail; position !== tail; position = (position + STEP) | 0) {
-      this.#load(position)
+    for (let position = this.#head(), segment = this.#front; position !== this.#tail; position = (position + STEP) | 0) {
+      if (position === segment.next?.base) segment = segment.next
+      this.#load(segment, position)
       this.#read(halves[CONTENT]! & ~FLAGS, into)
       take()
     }

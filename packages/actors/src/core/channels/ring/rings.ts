@@ -18,7 +18,7 @@ import { Seats } from './seats.ts'
 
 /** Between the sweeps of a thread's housekeeping, one runs whenever the holds to be swept have doubled from this many. */
 const MIN_HOLDS_PER_SWEEP = 64
-/** Growing again copies the values, so a ring keeps its size between bursts that are closer than this. */
+/** A ring keeps its size between bursts that are closer than this. */
 const SHRINK_AFTER_MS = 10_000
 
 /** The value of REQUEUED: the ticket of each wait that has queued at the home again, and its number of arrival. */
@@ -48,7 +48,7 @@ export class RingHold {
   isRetired = false
   /** True while the thread may have something to free. */
   needsSweep = false
-  /** Seals a ring that has grown, so that a small one follows it. Only the home's hold of such a ring has this. */
+  /** Seals a ring that has grown, so that a small one follows it. Only the home's hold of a ring that can grow has this. */
   shrink: (() => void) | undefined = undefined
   /** The number of values that had been received when `tidy` last saw it change, and the time of that. */
   lastUse: { readonly received: number; readonly at: number } | undefined = undefined
@@ -177,9 +177,10 @@ export class Rings {
   /** Shrinks the grown rings that are idle, and frees what can be freed. The thread's housekeeping calls this. */
   tidy(): void {
     const now = this.#core.platform.now()
+    for (const scratch of [this.incoming, this.remaining]) scratch.clear()
     for (const hold of this.#toSweep) {
       const { ring, lastUse, shrink } = hold
-      if (shrink === undefined) continue
+      if (shrink === undefined || !ring.hasGrown) continue
       if (ring.count > 0 || ring.received !== lastUse?.received) hold.lastUse = { received: ring.received, at: now }
       else if (now - lastUse.at >= SHRINK_AFTER_MS) shrink()
     }

@@ -14,8 +14,10 @@ export const SENDERS = 1
 
 /** A waiter that has waited this long is senior: no operation that came later goes ahead of it. */
 export const SENIOR_AFTER_MS = 2
-/** A thread that has not answered its wake-up after this long is overdue, and its waiters lose their precedence. */
-export const OVERDUE_AFTER_MS = 50
+/** A thread that has not answered its wake-up after this long is overdue, and others no longer wait for it. */
+export const OVERDUE_AFTER_MS = 2
+/** Another thread may have read the clock this much later. Any other negative age has wrapped. */
+const MAX_CLOCK_LEAD_MS = 50
 
 // The words of the header. Each word with two offsets exists for both sides.
 const SEAT_COUNT = 0
@@ -235,19 +237,23 @@ export class Seats {
       count += Atomics.load(this.#words, seat + TAKERS)
     return count
   }
-  /** True if another thread has a senior waiter that came before `arrival`, by default before now, and is not overdue. */
-  hasSeniorBefore(side: Side, arrival: number | undefined, now: number): boolean {
+  /**
+   * How many values or slots must be left to the senior waiters of other threads that came before `arrival`, by default before
+   * now. That is all of them, until their threads are overdue. Each of those then keeps one slot, but no value.
+   */
+  reservedForSeniors(side: Side, arrival: number | undefined, now: number): number {
     const words = this.#words
+    let overdue = 0
     for (let seat = this.#at + HEADER_WORDS, end = this.#end(); seat < end; seat += SEAT_WORDS) {
       const state = Atomics.load(words, seat + STATE + side)
       if (state === IDLE || seat === this.own) continue
       if (arrival !== undefined && ((Atomics.load(words, seat + ARRIVAL + side) - arrival) | 0) > 0) continue
-      const isOverdue = state === WOKEN && this.#msSince(seat + WOKEN_AT + side, now) >= OVERDUE_AFTER_MS
-      // Another thread may have read the clock a moment later. Any other negative age has wrapped.
       const ageMs = this.#msSince(seat + SINCE + side, now)
-      if (!isOverdue && (ageMs >= SENIOR_AFTER_MS || ageMs < -OVERDUE_AFTER_MS)) return true
+      if (ageMs < SENIOR_AFTER_MS && ageMs >= -MAX_CLOCK_LEAD_MS) continue
+      if (state !== WOKEN || this.#msSince(seat + WOKEN_AT + side, now) < OVERDUE_AFTER_MS) return Infinity
+      overdue++
     }
-    return false
+    return side === SENDERS ? overdue : 0
   }
   /** Returns the seat with the earliest waiter, among those that have yet to be woken, or -1. */
   nextToWake(side: Side, now: number, withNapping: boolean, withOwn: boolean): number {

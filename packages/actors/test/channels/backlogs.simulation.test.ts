@@ -1,0 +1,99 @@
+// Large backlogs and late threads on a ring: no value is copied again and again, and no thread waits for a blocked one.
+import { select } from '@troupe/actors'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { Ring } from '../../src/core/channels/ring/ring.ts'
+import { chanOf } from './cores.ts'
+import { block, everywhere, hasRing, onRings, upTo } from './ring-cores.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** Returns a function that tells how many values have been written to a ring, and how many rings have been emptied. */
+function countCopies(): () => { pushes: number; seals: number } {
+  const [push, empty] = [vi.spyOn(Ring.prototype, 'push'), vi.spyOn(Ring.prototype, 'empty')]
+  return () => ({ pushes: push.mock.calls.length, seals: empty.mock.calls.length })
+}
+
+describe('the work for a value does not grow with the backlog', () => {
+  test.each([
+    { capacity: 2_000, filler: 1, readers: [0] },
+    { capacity: 12_000, filler: 1, readers: [0, 2] },
+    { capacity: 6_000, filler: 0, readers: [0] },
+  ])('threads $readers read a full channel of $capacity from thread $filler without a copy', ({ capacity, filler, readers }) =>
+    onRings(async cores => {
+      const ends = everywhere<number>(cores, capacity)
+      const copies = countCopies()
+      for (const n of upTo(capacity)) await ends[filler]!.send(n)
+      for (const n of upTo(1_500)) {
+        expect(await cores.receive(ends[readers[n % readers.length]!]!, n % 3 ? 'receive' : 'select')).toBe(n)
+        await ends[1]!.send(capacity + n)
+        if (n % 50 === 0) await cores.sim.sleep(5)
+      }
+      expect(copies()).toEqual({ pushes: capacity + 1_500, seals: 0 })
+    }),
+  )
+
+  test('a backlog is copied into a new ring only once, however many values return to it', () =>
+    onRings(async cores => {
+      const [home, sender, receiver] = everywhere<number>(cores, 5_000)
+      for (const n of upTo(5_000)) await sender!.send(n)
+      const copies = countCopies()
+      for (const n of upTo(20)) {
+        chanOf(receiver!).putBack((await receiver!.receive()).value)
+        await cores.sim.sleep(100)
+        expect(await receiver!.receive()).toEqual({ value: n })
+      }
+      expect(copies()).toEqual({ pushes: 5_000, seals: 2 })
+      for (const n of upTo(5_000).slice(20)) expect(await home!.receive()).toEqual({ value: n })
+      await cores.sim.sleep(100)
+      expect(hasRing(home!)).toBe(true)
+    }))
+
+  test.each([1, 2])('the values of a grown ring stay in order if thread %i is lost', lost =>
+    onRings(async cores => {
+      cores.sim.on('threadLost', () => {})
+      const ends = everywhere<number>(cores, 1e9)
+      for (const n of upTo(6_000)) await ends[1]!.send(n)
+      for (const n of upTo(1_100)) expect(await ends[2]!.receive()).toEqual({ value: n })
+      cores.sim.loseThread(lost)
+      await cores.sim.sleep(2_000)
+      ends[0]!.close()
+      expect(await Array.fromAsync(ends[0]!)).toEqual(upTo(6_000).slice(1_100))
+    }),
+  )
+})
+
+test.each([1_025, 2_000, 20_000, 2 ** 40])('a backlog passes a blocked home, with capacity %i', capacity =>
+  onRings(async cores => {
+    const [, sender, receiver] = everywhere<number>(cores, capacity)
+    const count = Math.min(capacity, 7_000)
+    block(cores, 0)
+    for (const n of upTo(count)) expect(sender!.trySend(n)).toBe(true)
+    expect(sender!.trySend(count)).toBe(count < capacity)
+    sender!.close()
+    expect(await Array.fromAsync(receiver!)).toEqual(upTo(count + Number(count < capacity)))
+  }),
+)
+
+describe.each([1, 2, 128, 3_000])('a sender on a blocked thread, with capacity %i,', capacity => {
+  test.each(['send', 'select'])('holds up no other sender, and gets its turn afterwards: %s', how =>
+    onRings(async cores => {
+      const [receiver, free, busy] = everywhere<number>(cores, capacity)
+      while (free!.trySend(-1));
+      let isSent = false
+      void (how === 'send' ? busy!.send(-2) : select({ it: busy!.sending(-2) })).then(() => (isSent = true))
+      await cores.sim.sleep(5)
+      const feeding = (async () => {
+        while (!isSent) await free!.send(0)
+      })()
+      const startedAt = cores.sim.now()
+      const release = block(cores, 2)
+      for (const _ of upTo(capacity + 5)) await receiver!.receive()
+      expect(cores.sim.now() - startedAt).toBeLessThan(20)
+      release()
+      const rest = Array.fromAsync(receiver!)
+      await feeding
+      receiver!.close()
+      expect((await rest).filter(value => value === -2)).toHaveLength(1)
+    }),
+  )
+})
