@@ -18,18 +18,20 @@ describe('the work for a value does not grow with the backlog', () => {
     { capacity: 2_000, filler: 1, readers: [0] },
     { capacity: 12_000, filler: 1, readers: [0, 2] },
     { capacity: 6_000, filler: 0, readers: [0] },
-  ])('threads $readers read a full channel of $capacity from thread $filler without a copy', ({ capacity, filler, readers }) =>
-    onRings(async cores => {
-      const ends = everywhere<number>(cores, capacity)
-      const copies = countCopies()
-      for (const n of upTo(capacity)) await ends[filler]!.send(n)
-      for (const n of upTo(1_500)) {
-        expect(await cores.receive(ends[readers[n % readers.length]!]!, n % 3 ? 'receive' : 'select')).toBe(n)
-        await ends[1]!.send(capacity + n)
-        if (n % 50 === 0) await cores.sim.sleep(5)
-      }
-      expect(copies()).toEqual({ pushes: capacity + 1_500, seals: 0 })
-    }),
+  ])(
+    'threads $readers read a full channel of $capacity from thread $filler without a copy',
+    ({ capacity, filler, readers }) =>
+      onRings(async cores => {
+        const ends = everywhere<number>(cores, capacity)
+        const copies = countCopies()
+        for (const n of upTo(capacity)) await ends[filler]!.send(n)
+        for (const n of upTo(1_500)) {
+          expect(await cores.receive(ends[readers[n % readers.length]!]!, n % 3 ? 'receive' : 'select')).toBe(n)
+          await ends[1]!.send(capacity + n)
+          if (n % 50 === 0) await cores.sim.sleep(5)
+        }
+        expect(copies()).toEqual({ pushes: capacity + 1_500, seals: 0 })
+      }),
   )
 
   test('a backlog is copied into a new ring only once, however many values return to it', () =>

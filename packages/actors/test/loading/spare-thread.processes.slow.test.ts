@@ -17,6 +17,11 @@ const WORK = `import { behavior, goroutine } from '@troupe/actors'
     return true
   })
   export const idle = goroutine(import.meta, 'idle', async (ctx, from, list) => [(await from.receive()).value, list])
+  /** Computes for \`ms\`, and returns its thread. The other arguments are the channels that make it a stage. */
+  export const stage = goroutine(import.meta, 'stage', async (ctx, ms) => {
+    for (const until = Date.now() + ms; Date.now() < until; );
+    return process.getBuiltinModule('node:worker_threads').threadId
+  })
   export const counter = behavior(import.meta, {
     name: 'counter',
     state: () => ({ count: 0 }),
@@ -30,7 +35,7 @@ async function outputOf(cores: number, options: string, body: string): Promise<s
     'work.js': WORK,
     'main.js': `import { createSystem, pool, shared } from '@troupe/actors'
       import { setTimeout as sleep } from 'node:timers/promises'
-      import { counter, idle, meet } from './work.js'
+      import { counter, idle, meet, stage } from './work.js'
       const system = await createSystem({ askDeadline: 60_000, blockedAfter: 0, endBlockedAfter: 0, ${options} })
       const [gate, jobs] = [shared(new Uint8Array(8)), system.channel({ capacity: 8 })]
       const times = (count, make) => Array.from({ length: count }, make)
@@ -52,6 +57,15 @@ test.each([
   ['goAll', 4, 'await system.goAll(times(4, () => meet(gate, 4)))'],
 ])('busy goroutines of %s get a thread for each of %i cores', async (_, cores, results) => {
   expect(await outputOf(cores, '', `console.log((${results}).every(Boolean))`)).toBe(`true\n${cores}`)
+})
+
+test('the spare thread separates no stages of a pipeline without a capacity, but takes a second worker', async () => {
+  const body = `const threadsOf = async (...calls) => new Set(await system.goAll(calls)).size
+    const pipeline = ([a, b] = times(2, () => system.channel())) => [stage(300, { a }), stage(0, b, a), stage(0, jobs, system.channel(), b)]
+    const work = system.channel()
+    console.log(await threadsOf(...pipeline()), workers.length)
+    console.log(await threadsOf(stage(500, work), stage(0, work)), await threadsOf(...pipeline()))`
+  expect(await outputOf(2, '', body)).toBe('1 1\n2 1\n2')
 })
 
 test('a system with the option threads starts no spare thread', async () => {

@@ -6,13 +6,11 @@
 // - A goroutine that is known to compute is spread. So is an unmeasured one, unless it is one side of a dialogue.
 // - The records keep no channel alive.
 import type { Chan } from '../channels/channel.ts'
-import { End } from '../channels/ends.ts'
+import { channelsIn } from '../goroutines/spread.ts'
 import { threadsAfter } from './host-threads.ts'
 import type { SpawnPlacement } from './spawn-placement.ts'
 import type { BalanceThread } from './thread.ts'
 
-/** The search for channels looks at this many values of a goroutine's arguments, the outermost first. */
-const MAX_SEARCHED_VALUES = 256
 /** The channels of a dialogue hold at most this many values, so each side mostly waits for the other. */
 const MAX_DIALOGUE_CAPACITY = 1
 
@@ -88,23 +86,4 @@ function roleOf(protocol: number, index: number): string {
 }
 function latest(starts: readonly Start[]): Start | undefined {
   return starts.toSorted((a, b) => b.serial - a.serial)[0]
-}
-
-/** Returns the channels among the arguments, also those inside arrays and plain objects. It calls no getter. */
-function channelsIn(args: readonly unknown[]): Chan[] {
-  const channels = new Set<Chan>()
-  const values = [...args]
-  for (const value of values) {
-    if (value instanceof End) channels.add(End.chanOf(value))
-    for (const key of keysOf(value)) {
-      if (values.length >= MAX_SEARCHED_VALUES) break
-      values.push(Object.getOwnPropertyDescriptor(value, key)?.value)
-    }
-  }
-  return [...channels]
-}
-function keysOf(value: unknown): Iterable<PropertyKey> {
-  if (Array.isArray(value)) return value.keys()
-  const isPlain = typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
-  return isPlain ? Object.keys(value) : []
 }

@@ -99,16 +99,20 @@ export class RingControl {
     const hasEarlyFrames = peers.all.some(({ early }) => Boolean(early?.size))
     const hasDoubts = (peers.departedSides | peers.doubtedSides | peers.strayEnds) !== 0 || home.room!.isInexact
     const error = home.noSender ?? home.noReceiver ?? chan.broken ?? chan.producerError
-    const way = chooseWay('home', [
-      this.#misfits > 0 && 'misfit',
-      this.#copiedValues > 0 && 'copiedBacklog',
-      peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
-      (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
-      (home.pauses > 0 || home.loans !== undefined) && 'returnedValue',
-      (peers.placement.leaving || home.core.channels.closed !== undefined) && 'leaving',
-      (error !== undefined || hasDoubts || chan.stream?.needsHome === true) && 'failure',
-      (senders.first?.wasOvertaken === true || receivers.first?.wasOvertaken === true) && 'overtaken',
-    ], home.buffer.count)
+    const way = chooseWay(
+      'home',
+      [
+        this.#misfits > 0 && 'misfit',
+        this.#copiedValues > 0 && 'copiedBacklog',
+        peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
+        (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
+        (home.pauses > 0 || home.loans !== undefined) && 'returnedValue',
+        (peers.placement.leaving || home.core.channels.closed !== undefined) && 'leaving',
+        (error !== undefined || hasDoubts || chan.stream?.needsHome === true) && 'failure',
+        (senders.first?.wasOvertaken === true || receivers.first?.wasOvertaken === true) && 'overtaken',
+      ],
+      home.buffer.count,
+    )
     return way === 'ring'
   }
   /** Returns true if the channel has a ring afterwards. */

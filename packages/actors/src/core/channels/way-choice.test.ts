@@ -22,7 +22,7 @@ test.each(Object.keys(TABLE) as HomeReason[])(
   "the reason '%s' puts a channel's buffer where the table says",
   reason => {
     const fromRing = [1_024, 1_025].map(backlog => chooseWay('ring', [reason], backlog))
-  expect([...fromRing, chooseWay('home', [false, reason], 0)]).toEqual(TABLE[reason])
+    expect([...fromRing, chooseWay('home', [false, reason], 0)]).toEqual(TABLE[reason])
   },
 )
 

@@ -46,7 +46,8 @@ export function chooseWay(current: Place, reasons: readonly (HomeReason | false)
   for (const reason of reasons) {
     if (reason === false) continue
     const kind = REASONS[reason]
-    if (current === 'home' ? kind.endsWith('state') : !kind.startsWith('optional') || backlog <= MAX_CHEAP_BACKLOG) return 'home'
+    if (current === 'home' ? kind.endsWith('state') : !kind.startsWith('optional') || backlog <= MAX_CHEAP_BACKLOG)
+      return 'home'
   }
   return 'ring'
 }

@@ -3,14 +3,29 @@
 // A thread's load is what would compete with the new goroutine: the work that it is doing now, the goroutines that have
 // just been started, and those of the same definition, which tend to get work at the same time.
 //
-// Invariant: idle actors are no load, and other goroutines that wait only break ties.
-import { SpareThread } from './spare-thread.ts'
+// Invariants:
+// - Idle actors are no load, and other goroutines that wait only break ties.
+// - The spare thread does not separate the stages of a pipeline without a capacity, as each value would take a round trip.
+import type { Chan } from '../channels/channel.ts'
+import { End } from '../channels/ends.ts'
+import { SpareThread, type Started } from './spare-thread.ts'
 import type { GoroutineThread } from './thread.ts'
 
 /** For this long, a new goroutine counts as at work, although its thread may not show that yet. */
 const STARTING_MS = 100
 /** The workers of a team must not share a thread only because their producer has just started on another. */
 const TWIN_WEIGHT = 2
+/** A load that outweighs any real one. */
+const SEPARATION_WEIGHT = 2 ** 30
+/** The search for channels looks at this many values of a goroutine's arguments, the outermost first. */
+const MAX_SEARCHED_VALUES = 256
+
+/** A running goroutine that has a channel without a capacity. `index` tells which of its such channels that is. */
+interface ChannelUser {
+  readonly protocol: number
+  readonly index: number
+  readonly started: Started
+}
 
 /** The running goroutines that were placed on one thread. */
 class Placed {
@@ -38,17 +53,42 @@ export class GoroutineSpread {
   readonly spare: SpareThread
   readonly #core: GoroutineThread
   readonly #placed: (Placed | undefined)[] = []
+  readonly #users = new WeakMap<Chan, Set<ChannelUser>>()
 
   constructor(core: GoroutineThread) {
     this.#core = core
     this.spare = new SpareThread(core, this)
   }
 
-  /** Returns the least loaded thread for a goroutine of this definition. Among equals, that is `preferred`. */
-  chooseThread(protocol: number, preferred?: number): number {
+  /**
+   * Starts a goroutine by calling `start`, with a thread if it is the next stage of a pipeline without a capacity. It is, if it
+   * shares such a channel with a running goroutine, and is not a further worker on one.
+   */
+  startStage(protocol: number, args: readonly unknown[], start: (thread?: number) => Started): Started {
+    const channels = channelsIn(args).filter(({ capacity }) => capacity === 0)
+    const users = channels.map(chan => this.#users.get(chan) ?? this.#users.set(chan, new Set()).get(chan)!)
+    const isWorker = users.some((all, at) => all.values().some(user => user.protocol === protocol && user.index === at))
+    const [partner] = (!isWorker && users.find(all => all.size > 0)) || []
+    const started = start(partner && this.chooseThread(protocol, undefined, partner.started.address.home))
+    for (const [index, all] of users.entries()) {
+      const user = { protocol, index, started }
+      const remove = (): boolean => all.delete(user)
+      all.add(user)
+      started.outcome.then(remove, remove)
+    }
+    return started
+  }
+
+  /**
+   * Returns the least loaded thread for a goroutine of this definition. Among equals, that is `preferred`. It is the spare
+   * thread exactly if `partner` is.
+   */
+  chooseThread(protocol: number, preferred?: number, partner?: number): number {
     const { platform } = this.#core
     const now = platform.now()
+    const isSpare = (thread: number): boolean => thread === platform.current(platform.threads - 1)
     return platform.chooseThread(undefined, thread => {
+      if (partner !== undefined && isSpare(thread) !== isSpare(partner)) return SEPARATION_WEIGHT
       const placed = (this.#placed[thread] ??= new Placed())
       const rivals = placed.rivalsOf(protocol, now)
       // A thread may be busy for only a moment, so that weighs less than a rival.
@@ -82,4 +122,23 @@ export class GoroutineSpread {
     placed.starting.add(start)
     ended.then(remove, remove)
   }
+}
+
+/** Returns the channels among the arguments, also those inside arrays and plain objects. It calls no getter. */
+export function channelsIn(args: readonly unknown[]): Chan[] {
+  const channels = new Set<Chan>()
+  const values = [...args]
+  for (const value of values) {
+    if (value instanceof End) channels.add(End.chanOf(value))
+    for (const key of keysOf(value)) {
+      if (values.length >= MAX_SEARCHED_VALUES) break
+      values.push(Object.getOwnPropertyDescriptor(value, key)?.value)
+    }
+  }
+  return [...channels]
+}
+function keysOf(value: unknown): Iterable<PropertyKey> {
+  if (Array.isArray(value)) return value.keys()
+  const isPlain = typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+  return isPlain ? Object.keys(value) : []
 }

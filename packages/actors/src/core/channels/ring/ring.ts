@@ -367,7 +367,11 @@ export class Ring {
   empty(into: Encoded, take: () => void): void {
     this.#freeze()
     this.#findTail()
-    for (let position = this.#head(), segment = this.#front; position !== this.#tail; position = (position + STEP) | 0) {
+    for (
+      let position = this.#head(), segment = this.#front;
+      position !== this.#tail;
+      position = (position + STEP) | 0
+    ) {
       if (position === segment.next?.base) segment = segment.next
       this.#load(segment, position)
       this.#read(halves[CONTENT]! & ~FLAGS, into)
