@@ -14,7 +14,7 @@ import { FOR_CALLERS, treeOf } from './values.ts'
 
 const TIMESTAMP = -1
 // no records and no reference graphs: each message is self-contained
-const packr = new Packr({ useRecords: false, structuredClone: false, useTimestamp32: false })
+const packr = new Packr({ useRecords: false, structuredClone: false, useTimestamp32: false, variableMapSize: true })
 const unpackr = new Unpackr({ useRecords: false, structuredClone: false, int64AsType: 'auto' })
 const MSGPACK: Encoding = {
   ...FOR_CALLERS,
@@ -34,17 +34,28 @@ export function fromMsgpack(bytes: Uint8Array): unknown {
 }
 
 /**
- * Replaces what msgpackr would write wrongly. It writes integers from 2^32 as floats, and fails on objects with over
- * 65,535 keys or with a key such as `constructor`. It has no such trouble with bigints and Maps.
+ * Replaces what msgpackr would write wrongly. It writes integers from 2^32 as floats, and knows a record only by its
+ * `constructor`, which may be a key. It has no such trouble with bigints and Maps. Other records stay records.
  */
 function forPackr(tree: unknown): unknown {
   if (typeof tree === 'string') return tree.toWellFormed()
   if (typeof tree === 'number')
     return Number.isSafeInteger(tree) && (tree >= 2 ** 32 || tree < -(2 ** 31)) ? BigInt(tree) : tree
-  if (Array.isArray(tree)) return Array.from(tree, forPackr)
-  if (typeOf(tree) !== 'Object') return tree
-  return new Map(Object.entries(tree as object).map(([key, item]) => [key.toWellFormed(), forPackr(item)]))
+  if (Array.isArray(tree)) return [...(tree as unknown[])].map(forPackr)
+  if (typeof tree !== 'object' || tree === null) return tree
+  const record = tree as Record<string, unknown>
+  if (record.constructor !== Object) return typeOf(tree) === 'Object' ? asMap(record) : tree
+  const keys = Object.keys(record)
+  if (!keys.every(key => key.isWellFormed())) return asMap(record)
+  let copy: Record<string, unknown> | undefined
+  for (const key of keys) {
+    const item = forPackr(record[key])
+    if (item !== record[key]) (copy ??= { ...record })[key] = item
+  }
+  return copy ?? record
 }
+const asMap = (record: object): Map<string, unknown> =>
+  new Map(Object.entries(record).map(([key, item]) => [key.toWellFormed(), forPackr(item)]))
 
 /** The variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */
 const SIZES: Readonly<Record<number, readonly [kind: 'bytes' | 'text' | 'ext' | 'list' | 'map', lengthBytes: number]>> =
