@@ -112,9 +112,9 @@ export function answerFrom({ status, headers: all }: Response, body: HttpAnswer[
   return { status, headers, cookies: all.getSetCookie(), body }
 }
 
-/** Converts an answer into a Response. `disconnected` is aborted when the caller has left. */
-export function responseOf({ status, headers, cookies, body }: HttpAnswer, disconnected: AbortSignal): Response {
-  const response = new Response(isStream(body) ? readable(body, disconnected) : (body as string | undefined), {
+/** Converts an answer into a Response. A stream ends when the caller of `incoming` leaves. */
+export function responseOf({ status, headers, cookies, body }: HttpAnswer, incoming: { signal(): AbortSignal }): Response {
+  const response = new Response(isStream(body) ? readable(body, incoming.signal()) : (body as string | undefined), {
     status,
     headers,
   })

@@ -17,6 +17,7 @@ import { escapeControls } from '../core/actors/keys.ts'
 import type { ClusterDismissals, DismissingGateway, ListedCaller } from '../core/cluster/dismissals.ts'
 import { ActorFault } from '../core/errors.ts'
 import { type FeedThread, threadOf } from '../core/feeds/thread.ts'
+import { type Linked, LinkedList } from '../core/offload/linked-list.ts'
 import { receiver } from '../hosting/host.ts'
 import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gateways.ts'
 import { answerCheck } from '../system/health/health-checks.ts'
@@ -112,6 +113,12 @@ const POLL_MS = 10
 /** How long a dismissal from another node waits for `identify`, so that it spares the requests of other callers. */
 const IDENTIFY_WAIT_MS = 1_000
 
+/** A request that has no response yet. */
+interface RunningRequest extends Linked<RunningRequest> {
+  /** The caller, or null while `identify` may still find one. */
+  who: Identity | undefined | null
+}
+
 export class OpenGateway implements ObservedGateway, DismissingGateway {
   readonly '~base': string
   /** The servers that `serve` has started for this gateway. */
@@ -132,8 +139,7 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
   readonly #copies: Copies
   readonly #middleware: MiddlewareChecks
   readonly #mounts = new MountedServers(() => this.#endStreams())
-  /** The requests that have no response yet, each with its caller, or null until `identify` has returned. */
-  readonly #running = new Map<Incoming, Identity | undefined | null>()
+  readonly #running = new LinkedList<RunningRequest>()
   #upgrades: SocketUpgrades | undefined
   #openapi = { text: '', hash: '' }
   #openapiAt = Number.NEGATIVE_INFINITY
@@ -208,9 +214,9 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     if (socket) closeIfBodyPending(nodeRequest, socket, answer)
     // a server discards an unread body, but not the rest of a partly read one
     else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
-    if (request.method !== 'HEAD') return responseOf(answer, incoming.signal())
+    if (request.method !== 'HEAD') return responseOf(answer, incoming)
     discardBody(answer.body)
-    return responseOf({ ...answer, body: undefined }, request.signal)
+    return responseOf({ ...answer, body: undefined }, incoming)
   }
   readonly node = (request: IncomingMessage, response: ServerResponse): void => {
     this.#respondVia(new NodeIncoming(request, response)).then(
@@ -283,7 +289,8 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     const startedAt = this.#observers.size === 0 ? 0 : performance.now()
     let cors: Record<string, string> | undefined
     let answer: HttpAnswer
-    this.#running.set(incoming, null)
+    const running: RunningRequest = { who: null, previous: undefined, next: undefined }
+    this.#running.push(running)
     try {
       const [path, query] = this.#admission.pathOf(incoming)
       const isRespelled = this.#middleware.isRespelled(incoming, path)
@@ -293,7 +300,7 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
       if (path.startsWith(HEALTH_PREFIX)) return answerCheck(path.slice(HEALTH_PREFIX.length), this.system.health())
       cors = this.#admission.checkOrigin(incoming)
       if (isServerClosing && incoming.method !== 'OPTIONS') throw closingDown()
-      answer = await this.#answer(incoming, path, query, isRespelled)
+      answer = await this.#answer(incoming, running, path, query, isRespelled)
       this.#observe(incoming, startedAt, answer.problem)
     } catch (error) {
       if (error instanceof IdentifyRefusal) {
@@ -304,7 +311,8 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
         this.#observe(incoming, startedAt, answer.problem)
       }
     } finally {
-      this.#running.delete(incoming)
+      running.who = undefined
+      this.#running.remove(running)
     }
     const { headers } = answer
     for (const name in cors) {
@@ -366,6 +374,7 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
 
   async #answer(
     incoming: Incoming,
+    running: RunningRequest,
     path: string,
     query: string | undefined,
     isRespelled: boolean,
@@ -375,8 +384,8 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     if (redirect !== undefined) return redirect
     if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
     const caller = await this.#admission.identify(incoming)
-    this.#running.set(incoming, caller.identity)
-    const request = await this.#admission.admit(incoming, caller)
+    running.who = caller.identity
+    const request = await this.#admission.admit(incoming, caller, [path, query])
     if (request.limitKey === undefined && incoming.isLocal !== true) this.#warnOfNoAddress()
     try {
       const answer = await this.#dispatch(incoming, request)
@@ -452,10 +461,10 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
   }
   listCallers(kinds: readonly string[]): Promise<ListedCaller[]> {
     return this.#admission.dismissals.list(kinds, async note => {
-      const [begun, until] = [[...this.#running.keys()], performance.now() + IDENTIFY_WAIT_MS]
-      while (begun.some(incoming => this.#running.get(incoming) === null) && performance.now() < until)
+      const [begun, until] = [this.#running.toArray(), performance.now() + IDENTIFY_WAIT_MS]
+      while (begun.some(({ who }) => who === null) && performance.now() < until)
         await sleep(POLL_MS)
-      for (const who of this.#running.values()) if (who) note(who)
+      for (const { who } of this.#running.toArray()) if (who) note(who)
       this.#dismissOpen(note)
     })
   }

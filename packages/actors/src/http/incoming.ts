@@ -2,13 +2,14 @@
 //
 // Invariants:
 // - Objects are created only on demand. The gateway builds a Request only for `identify`, and without a body.
-// - Only the gateway reads the body, chunk by chunk, so its limit holds whatever length the request declares.
+// - A body that has yet to arrive is read chunk by chunk, so its limit holds whatever length the request declares.
 import type { AsyncResource } from 'node:async_hooks'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { IdentifiedCaller } from './access/admission.ts'
-import { consumedError, isReset, readBody, parsedBodyOf, tooLarge, readNodeBody, untilReset } from './calls/body.ts'
+import { rethrowAsDenied, consumedError, isBuffered, isReset, readBody, parsedBodyOf, tooLarge, readNodeBody, untilReset } from './calls/body.ts'
+import type { Position } from './calls/call-order.ts'
 import { Denied } from './problem.ts'
 
 export interface Incoming {
@@ -35,6 +36,8 @@ export interface Incoming {
   callerTag?: string
   /** If it is set, a caller with another hash is refused. */
   expectedCallerTag?: string | undefined
+  /** Set for a call on a WebSocket, which must not overtake earlier ones. */
+  position?: Position | undefined
   /** The body in chunks. Throws if other code has read it. */
   readonly body: AsyncIterable<Uint8Array> | undefined
   /** Reads the whole body. Rejects with Denied if it exceeds `maxBytes`, is cut off, or stalls. */
@@ -43,6 +46,8 @@ export interface Incoming {
   header(name: string): string | undefined
   /** Returns a signal that is aborted when the caller disconnects. */
   signal(): AbortSignal
+  /** Calls `run` when the caller disconnects, without the cost of a signal. */
+  onHangUp?(run: () => void): void
   /** The same as `signal().aborted`, without the cost of a signal. */
   readonly hasHungUp: boolean
   /** Builds a Request without a body, for `identify`. Throws Denied if the host, the method or a header is invalid. */
@@ -86,16 +91,11 @@ export class NodeIncoming implements Incoming {
     const chunks = { [Symbol.asyncIterator]: () => this.#request.iterator({ destroyOnReturn: false }) }
     return this.#request.httpVersionMajor === 2 ? untilReset(chunks, this.#request) : chunks
   }
-  read(maxBytes: number): Promise<Buffer> {
-    return this.#wasRead ? this.#readParsed(maxBytes) : readNodeBody(this.#request, maxBytes)
+  async read(maxBytes: number): Promise<Buffer> {
+    return this.#wasRead ? withinLimit(parsedBodyOf(this.#request), maxBytes) : readNodeBody(this.#request, maxBytes)
   }
   get #wasRead(): boolean {
     return (this.#request.readableDidRead || this.#request.readableEnded) && !isReset(this.#request)
-  }
-  async #readParsed(maxBytes: number): Promise<Buffer> {
-    const body = parsedBodyOf(this.#request)
-    if (body.length > maxBytes) throw tooLarge(maxBytes)
-    return body
   }
   header(name: string): string | undefined {
     const value = this.#request.headers[name]
@@ -106,22 +106,26 @@ export class NodeIncoming implements Incoming {
   get hasHungUp(): boolean {
     return this.#response?.destroyed === true || isReset(this.#request)
   }
-  signal(): AbortSignal {
-    if (this.#request.httpVersionMajor === 2) return resetSignal(this.#request)
-    const disconnected = new AbortController()
+  onHangUp(run: () => void): void {
+    if (this.#request.httpVersionMajor === 2) return onReset(this.#request, run)
     const to = this.#response
-    const onClose = (): void => void (to!.writableFinished || disconnected.abort())
+    const onClose = (): void => void (to!.writableFinished || run())
     if (to?.destroyed === true) onClose()
-    else to?.once('close', onClose)
-    return disconnected.signal
+    else to?.on('close', onClose)
+  }
+  signal(): AbortSignal {
+    return signalOf(this)
   }
   request(): Request {
-    return this.#buildRequest({})
+    const request: WithLazySignal = Object.defineProperty(this.#buildRequest({}), 'signal', LAZY_SIGNAL)
+    request[SIGNAL] = this
+    return request
   }
   /** Builds a Request with the body, to pass to another handler. */
   requestWithBody(): Request {
     const hasBody = this.method !== 'GET' && this.method !== 'HEAD'
-    return this.#buildRequest(hasBody ? { body: Readable.toWeb(this.#request) as ReadableStream, ...STREAMED } : {})
+    const body = hasBody && { body: Readable.toWeb(this.#request) as ReadableStream, ...STREAMED }
+    return this.#buildRequest({ signal: this.signal(), ...body })
   }
   head(): RequestHead {
     const scheme = 'encrypted' in this.#request.socket ? 'https' : 'http'
@@ -131,16 +135,34 @@ export class NodeIncoming implements Incoming {
   }
   #buildRequest(more: RequestInit): Request {
     const { origin, headers } = this.head()
-    return requestOf(origin + this.target, { method: this.method, signal: this.signal(), ...more }, headers)
+    return requestOf(origin + this.target, { method: this.method, ...more }, headers)
   }
 }
 
-/** Returns a signal that is aborted when the caller of an HTTP/2 request leaves. */
-function resetSignal(request: IncomingMessage): AbortSignal {
-  const reset = new AbortController()
-  if (isReset(request)) reset.abort()
-  else request.once('aborted', () => reset.abort())
-  return reset.signal
+/** Calls `run` when the caller of an HTTP/2 request leaves. */
+function onReset(request: IncomingMessage, run: () => void): void {
+  if (isReset(request)) run()
+  else request.once('aborted', run)
+}
+function signalOf(incoming: Required<Pick<Incoming, 'onHangUp'>>): AbortSignal {
+  const disconnected = new AbortController()
+  incoming.onHangUp(() => disconnected.abort())
+  return disconnected.signal
+}
+function withinLimit(body: Buffer, maxBytes: number): Buffer {
+  if (body.length > maxBytes) throw tooLarge(maxBytes)
+  return body
+}
+
+const SIGNAL = Symbol('signal')
+type WithLazySignal = Request & { [SIGNAL]?: NodeIncoming | AbortSignal }
+/** Creates a Request's signal on first use. A signal that is passed to the constructor doubles the Request's cost. */
+const LAZY_SIGNAL: PropertyDescriptor = {
+  configurable: true,
+  get(this: WithLazySignal) {
+    const source = this[SIGNAL]
+    return source instanceof NodeIncoming ? (this[SIGNAL] = source.signal()) : source
+  },
 }
 
 /** The parts of a request that the requests within it inherit. */
@@ -213,8 +235,12 @@ export class WebIncoming implements Incoming {
     yield* this.carrier?.httpVersionMajor === 2 ? untilReset(body, this.carrier) : body
     this.isPartlyRead = false
   }
-  read(maxBytes: number): Promise<Buffer> {
-    return readBody(this.body, maxBytes)
+  async read(maxBytes: number): Promise<Buffer> {
+    const { carrier } = this
+    // Hono reads a whole body without a web stream, which costs as much as the rest of a call
+    const isBounded = carrier !== undefined && isBuffered(carrier) && carrier.headers['content-encoding'] === undefined
+    if (!isBounded || this.#request.bodyUsed) return await readBody(this.body, maxBytes)
+    return withinLimit(Buffer.from(await this.#request.arrayBuffer().catch(rethrowAsDenied)), maxBytes)
   }
   header(name: string): string | undefined {
     if (name === 'host') return this.#request.headers.get('host') ?? new URL(this.#request.url).host
@@ -223,8 +249,12 @@ export class WebIncoming implements Incoming {
   get hasHungUp(): boolean {
     return this.#request.signal.aborted || isReset(this.carrier)
   }
+  onHangUp(run: () => void): void {
+    if (this.carrier?.httpVersionMajor === 2) onReset(this.carrier, run)
+    else this.#request.signal.addEventListener('abort', run)
+  }
   signal(): AbortSignal {
-    return this.carrier?.httpVersionMajor === 2 ? resetSignal(this.carrier) : this.#request.signal
+    return this.carrier?.httpVersionMajor === 2 ? signalOf(this) : this.#request.signal
   }
   /** Returns a copy without the body, so that `identify` cannot consume it. */
   request(): Request {
@@ -295,9 +325,7 @@ export class InnerIncoming implements Incoming {
     return this.#outer.isLocal
   }
   async read(maxBytes: number): Promise<Buffer> {
-    const bytes = this.#bytes ?? Buffer.alloc(0)
-    if (bytes.length > maxBytes) throw tooLarge(maxBytes)
-    return bytes
+    return withinLimit(this.#bytes ?? Buffer.alloc(0), maxBytes)
   }
   header(name: string): string | undefined {
     return this.#headers[name] ?? this.#outer.header(name)

@@ -10,15 +10,21 @@ import type { Server, ServerResponse } from 'node:http'
 import { Server as Listener } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import { type Linked, LinkedList } from '../core/offload/linked-list.ts'
 
 /** The server closes once no request has arrived for this long. */
 const QUIET_PERIOD_MS = 200
 /** The longest time that a shutdown waits. */
 const SHUTDOWN_TIMEOUT_MS = 10_000
 
+interface RunningResponse extends Linked<RunningResponse> {
+  readonly response: ServerResponse
+}
+
 export class GracefulShutdown {
   readonly #server: Server
-  readonly #running = new Set<ServerResponse>()
+  /** The discarded tables of a Set would keep finished responses alive until a full garbage collection. */
+  readonly #running = new LinkedList<RunningResponse>()
   readonly #upgraded = new Set<Duplex>()
   #connected = 0
   /** When the last request arrived during shutdown, by `performance.now()`. */
@@ -29,8 +35,9 @@ export class GracefulShutdown {
     this.#server = server
     server.on('connection', () => this.#connected++)
     server.prependListener('request', (_, response: ServerResponse) => {
-      this.#running.add(response)
-      response.once('close', () => this.#running.delete(response))
+      const running = { response, previous: undefined, next: undefined }
+      this.#running.push(running)
+      response.on('close', () => this.#running.remove(running))
       if (!this.#hasStarted) return
       this.#lastRequestAt = performance.now()
       response.setHeader('connection', 'close')
@@ -47,7 +54,7 @@ export class GracefulShutdown {
     const server = this.#server
     const until = performance.now() + SHUTDOWN_TIMEOUT_MS
     this.#hasStarted = true
-    for (const response of this.#running) if (!response.headersSent) response.setHeader('connection', 'close')
+    for (const { response } of this.#running.toArray()) if (!response.headersSent) response.setHeader('connection', 'close')
     // accept the connections in the backlog, one in each turn of the event loop
     for (let before = -1; before < this.#connected && performance.now() < until; await nextTurn())
       before = this.#connected

@@ -49,15 +49,17 @@ export class IdentifyRefusal extends Denied {
  * and still percent-encoded. Throws Denied, or the error that a rule throws.
  */
 export function resolveRoute(doors: ReadonlyMap<string, OpenDoor>, path: string, who: Identity | undefined): DoorRoute {
-  const [name = '', ...rest] = path.includes('%') ? path.split('/').map(decodeSegment) : path.split('/')
+  const firstSlash = path.indexOf('/')
+  const lastSlash = path.lastIndexOf('/')
+  const name = decodeSegment(firstSlash < 0 ? path : path.slice(0, firstSlash))
+  const keyInPath = firstSlash === lastSlash ? undefined : decodeSegment(path.slice(firstSlash + 1, lastSlash))
+  const last = decodeSegment(path.slice(lastSlash + 1))
   const door = doors.get(name)
-  const last = rest.pop()
-  if (door === undefined || last === undefined) throw notFound()
+  if (door === undefined || firstSlash < 0) throw notFound()
   const handler = door.handlers.get(last)
   const event = door.events.get(last)
   if (handler === undefined && event === undefined) throw notFound()
-  const keyInPath = door.isKeyed ? rest.join('/') : undefined
-  if (door.isKeyed !== rest.length > 0) throw notFound()
+  if (door.isKeyed === (keyInPath === undefined)) throw notFound()
   const key = door.key === undefined ? keyInPath : keyOfCaller(door, who)
   const access: Knock = { door: name, key, name: last }
   if (!door.allow.some(rule => ruleAllows(rule, who, access)))
@@ -92,7 +94,7 @@ function ruleAllows(rule: Rule | IdentityKind<unknown>, who: Identity | undefine
 }
 export function decodeSegment(part: string): string {
   try {
-    return decodeURIComponent(part)
+    return part.includes('%') ? decodeURIComponent(part) : part
   } catch {
     throw new Denied(400, 'bad-request', 'the path is not a valid URL path')
   }

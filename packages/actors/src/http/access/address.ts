@@ -25,9 +25,8 @@ const isPrivate = (address: string): boolean => PRIVATE.check(address, address.i
  */
 export function callerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
   const peer = incoming.address?.replace(IPV4_MAPPED, '')
-  if (proxies === 0 || (proxies === undefined && !mayBeProxy(peer))) return peer
-  const hops = reportedHops(incoming)
-  if (hops === undefined) return peer
+  const hops = proxies === 0 ? undefined : reportedHops(incoming)
+  if (hops === undefined || (proxies === undefined && !mayBeProxy(peer))) return peer
   if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
   // a hop that is not an address ends the search: the caller may have written the entries before it
   const last = hops.findLastIndex(hop => hop === undefined || !isPrivate(hop))
@@ -36,7 +35,7 @@ export function callerAddress(incoming: Incoming, proxies: number | undefined): 
 
 /** Like `callerAddress`, but undefined if that would rest on the guess that the peer is a proxy. */
 export function certainAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
-  const isGuessed = proxies === undefined && mayBeProxy(incoming.address) && reportedHops(incoming) !== undefined
+  const isGuessed = proxies === undefined && reportedHops(incoming) !== undefined && mayBeProxy(incoming.address)
   return isGuessed ? undefined : callerAddress(incoming, proxies ?? 0)
 }
 const mayBeProxy = (peer: string | undefined): boolean => peer === undefined || isPrivate(peer)

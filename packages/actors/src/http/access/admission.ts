@@ -42,6 +42,8 @@ const DOT_SEGMENT = /[/\\](?:\.|%2e){1,2}(?:[/\\]|$)/i
  */
 const NOT_IN_PATH = /[\t\n\r#]/
 
+type PathAndQuery = [path: string, query: string | undefined]
+
 /** A caller that `identify` has not refused. */
 class IdentifiedCaller {
   /** The caller's identity, or undefined for an anonymous caller. */
@@ -90,7 +92,7 @@ export class Admission {
   }
 
   /** Returns the path relative to the base, percent-encoded and with the exact key, and the query. Throws Denied. */
-  pathOf({ target }: Pick<Incoming, 'target'>): [path: string, query: string | undefined] {
+  pathOf({ target }: Pick<Incoming, 'target'>): PathAndQuery {
     const queryStart = target.indexOf('?')
     const path = queryStart < 0 ? target : target.slice(0, queryStart)
     const base = this.#base
@@ -139,12 +141,12 @@ export class Admission {
 
   /**
    * Resolves the request to an exposed actor, applies its access rules, and counts the call against the limits. Rejects
-   * with Denied, or with what a rule throws.
+   * with Denied, or with what a rule throws. `target` is the result of `pathOf`, if the caller has it.
    */
-  async admit(incoming: Incoming, caller: IdentifiedCaller): Promise<AuthorizedRequest> {
+  async admit(incoming: Incoming, caller: IdentifiedCaller, target?: PathAndQuery): Promise<AuthorizedRequest> {
     try {
       if (this.isClosing) throw closingDown()
-      const [path, query] = this.pathOf(incoming)
+      const [path, query] = target ?? this.pathOf(incoming)
       refuseAmbiguousKey(incoming, path)
       const who = caller.identity
       const { name, door, key, handler, event, ref } = resolveRoute(this.#doors, path, who)

@@ -4,7 +4,7 @@
 // Invariant: no such request leaves the process.
 import { type IncomingHttpHeaders, IncomingMessage, type Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { PassThrough } from 'node:stream'
+import { Writable } from 'node:stream'
 import { within } from '../../runtime/offload/time-limit.ts'
 import { requestOf } from '../incoming.ts'
 import { markAsCopy } from './copies.ts'
@@ -80,7 +80,7 @@ function headersOf(method: string, given: IncomingHttpHeaders, more: IncomingHtt
 /** Resolves when the server's listeners have responded, and discards the bytes. Rejects if they do not respond. */
 async function dispatch(server: Server, request: IncomingMessage): Promise<ResponseHead> {
   const response = new ServerResponse(request)
-  const output = new PassThrough().resume().on('error', () => {})
+  const output = new Writable({ decodeStrings: false, write: (_chunk, _encoding, done) => done() }).on('error', () => {})
   const timer = setTimeout(() => output.destroy(), RESPONSE_TIMEOUT_MS).unref()
   response.assignSocket(Object.assign(output, { setTimeout() {} }) as unknown as Socket)
   response.setHeader('cache-control', 'no-store') // after a `setHeader`, `getHeader` also shows those of `writeHead`

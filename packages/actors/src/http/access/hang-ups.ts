@@ -45,7 +45,7 @@ export class HangUps {
   }
 
   /** Watches a call of the caller and handler `id`, whose deadline would be `defaultMs`. */
-  watch(id: string, incoming: Pick<Incoming, 'signal'>, defaultMs: number): WatchedCall {
+  watch(id: string, incoming: Incoming, defaultMs: number): WatchedCall {
     const { platform, shedder } = this.#core
     const call = { startedAt: platform.now() }
     const caller = this.#callers.get(id) ?? new Caller()
@@ -54,10 +54,9 @@ export class HangUps {
     // The calls that have the default deadline are ahead for that long, and nothing is refused meanwhile.
     if (isOutwaited || call.startedAt - caller.confirmedAt > defaultMs) caller.timeoutMs = Infinity
     const deadlineMs = Math.min(defaultMs, DEADLINE_SHARE * caller.timeoutMs)
-    const signal = incoming.signal()
     const onHangUp = (): void => {
+      if (!caller.awaited.delete(call)) return
       const now = platform.now()
-      caller.awaited.delete(call)
       caller.firstHangUpAt = Math.min(caller.firstHangUpAt, now)
       caller.longestWaitMs = Math.max(caller.longestWaitMs, now - call.startedAt)
       if (call.startedAt < caller.firstHangUpAt || caller.longestWaitMs <= caller.quickestReplyMs) return
@@ -65,7 +64,6 @@ export class HangUps {
       caller.confirmedAt = now
     }
     const end = (error?: unknown): void => {
-      signal.removeEventListener('abort', onHangUp)
       if (--caller.calls === 0) this.#callers.delete(id)
       if (!caller.awaited.delete(call)) return
       const now = platform.now()
@@ -79,8 +77,9 @@ export class HangUps {
     }
     this.#callers.set(id, caller)
     caller.calls++
-    if (!signal.aborted) caller.awaited.add(call)
-    signal.addEventListener('abort', onHangUp)
+    if (!incoming.hasHungUp) caller.awaited.add(call)
+    if (incoming.onHangUp !== undefined) incoming.onHangUp(onHangUp)
+    else incoming.signal().addEventListener('abort', onHangUp)
     return { deadlineMs, end }
   }
 }

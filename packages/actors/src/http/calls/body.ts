@@ -3,7 +3,7 @@
 // Invariants:
 // - At most the limit plus one chunk is read, whatever length the request declares.
 // - A sender may be idle for IDLE_TIMEOUT_MS. That time counts only while the gateway waits for data.
-// - A body that has already arrived, as most have, costs no timer and no iterator.
+// - A body that has already arrived, as most have, costs no timer, no listener and no iterator.
 import type { IncomingMessage } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { InvalidCall } from '../../core/errors.ts'
@@ -30,11 +30,23 @@ export async function* untilReset(
   if ((request as unknown as Http2ServerRequest).stream.closed) throw cutOffError()
 }
 
-/** Reads the whole body of a node:http request. Rejects with Denied. */
-export function readNodeBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
+const declaredLengthOf = (request: IncomingMessage): number => Number(request.headers['content-length'] ?? 0)
+
+/** True if the whole body of an HTTP/1 request is in its buffer. A short one is, a microtask after the request's event. */
+export const isBuffered = (request: IncomingMessage): boolean =>
+  request.httpVersionMajor === 1 && request.readableLength > 0 && request.readableLength === declaredLengthOf(request)
+
+/** Reads the whole body of a node:http request. Throws or rejects with Denied. */
+export function readNodeBody(request: IncomingMessage, maxBytes: number): Buffer | Promise<Buffer> {
+  if (declaredLengthOf(request) > maxBytes) throw tooLarge(maxBytes)
+  if (request.destroyed || isReset(request)) throw cutOffError()
+  if (!isBuffered(request)) return collectNodeBody(request, maxBytes)
+  const body = request.read(request.readableLength) as Buffer
+  request.resume() // lets the request end
+  return body
+}
+function collectNodeBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
   return new Promise((done, fail) => {
-    if (Number(request.headers['content-length'] ?? 0) > maxBytes) return fail(tooLarge(maxBytes))
-    if (request.destroyed || isReset(request)) return fail(cutOffError())
     const chunks: Buffer[] = []
     let length = 0
     let idleTimer: NodeJS.Timeout | undefined
@@ -88,13 +100,17 @@ export async function* withIdleTimeout(body: AsyncIterable<Uint8Array> | undefin
       yield value
     }
   } catch (error) {
-    if (error instanceof Denied) throw error
-    // A framework with a lower limit, such as SvelteKit's BODY_SIZE_LIMIT, fails the stream.
-    if ((Object(error) as { status?: unknown }).status !== 413) throw cutOffError()
-    throw new Denied(413, 'content-too-large', "the body exceeds the limit of the server's framework")
+    rethrowAsDenied(error)
   } finally {
     chunks.return?.().catch(() => {}) // a stream that has failed rejects here again
   }
+}
+/** Throws Denied for the error with which reading a body has failed. */
+export function rethrowAsDenied(error: unknown): never {
+  if (error instanceof Denied) throw error
+  // A framework with a lower limit, such as SvelteKit's BODY_SIZE_LIMIT, fails the stream.
+  if ((Object(error) as { status?: unknown }).status !== 413) throw cutOffError()
+  throw new Denied(413, 'content-too-large', "the body exceeds the limit of the server's framework")
 }
 function rejectIfIdle<T>(next: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {

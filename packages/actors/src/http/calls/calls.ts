@@ -11,6 +11,7 @@ import type { Problem } from '../../client/door-types.ts'
 import type { CallKey } from '../../core/actors/call.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { Refusal, TroupeError } from '../../core/errors.ts'
+import { LinkedList } from '../../core/offload/linked-list.ts'
 import { receiver } from '../../hosting/host.ts'
 import { inTrace } from '../../hosting/in-trace.ts'
 import type { System } from '../../system/system.ts'
@@ -56,7 +57,7 @@ export class Calls {
   readonly #hangUps: HangUps
   readonly #rechecked: RecheckedCalls
   /** The calls of identified callers that actors have yet to answer. */
-  readonly #running = new Set<RunningCall>()
+  readonly #running = new LinkedList<RunningCall>()
   /** The handlers for which the log has said that `enter` guards them. */
   readonly #explained = new WeakSet<ExposedHandler>()
 
@@ -80,7 +81,7 @@ export class Calls {
     return await this.#call(incoming, request, await this.#read(incoming, request, false))
   }
   dismiss(test: CallerTest): void {
-    for (const call of this.#running) if (!call.isDismissed && test(call.request.who!)) call.dismiss()
+    for (const call of this.#running.toArray()) if (!call.isDismissed && test(call.request.who!)) call.dismiss()
     this.#rechecked.dismiss(test)
   }
 
@@ -129,7 +130,9 @@ export class Calls {
     const input = await this.#read(incoming, request, true)
     const callKey = this.#keys.of(ref, scope, isIdempotent ? undefined : age, input.digest.value)
     const mayRunTwice = isIdempotent || protocolOf(ref).isPersistent
+    let hasStarted = false
     const run = async (mayHaveRun: boolean): Promise<CallOutcome> => {
+      hasStarted = true
       const isKnownOnly = callKey !== undefined && mayHaveRun && !isIdempotent
       try {
         const answer = await this.#call(incoming, request, input, isKnownOnly ? { ...callKey, age: Infinity } : callKey)
@@ -155,12 +158,17 @@ export class Calls {
     }
     const isSafe = isIdempotent || callKey !== undefined
     const adapt = (answer: HttpAnswer): HttpAnswer => reencode(incoming, answer)
-    return await this.#idempotency.once({ id, input, isTell, isRepeat: reportedAge !== undefined, isSafe, run, adapt })
+    const answer = this.#idempotency.once({ id, input, isTell, isRepeat: reportedAge !== undefined, isSafe, run, adapt })
+    if (!hasStarted) incoming.position?.leave() // a repeat only waits for the answer to its first attempt
+    return await answer
   }
 
   async #call(incoming: Incoming, request: AuthorizedRequest, input: EnteredInput, key?: CallKey): Promise<HttpAnswer> {
     const { ref, handler, who, query } = request
     const args = await input.arguments(this.#system)
+    const { position } = incoming
+    if (position?.ahead !== undefined) await position.ahead
+    position?.leave() // nothing below waits before the actor has been asked
     const { upload } = input
     const trace = (name: string): string | undefined => incoming.header(name)
     const maxWait = Math.max(handler!.deadlineMs ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
@@ -176,9 +184,9 @@ export class Calls {
     let watched: WatchedCall | undefined
     let failure: unknown
     const running = who === undefined ? undefined : new RunningCall(this.#core, request, upload)
+    if (running !== undefined) this.#running.push(running)
     try {
       if (request.dismissals.names(who)) throw dismissed(false)
-      if (running !== undefined) this.#running.add(running)
       if (query?.has('tell') === true) {
         const onSent = (reply: Promise<unknown>): void => running && this.#rechecked.add(running, incoming, reply)
         const tell = { args, key, upload: upload?.done, timeoutMs: deadline, onAsk: running?.onAsk, onSent }
@@ -208,7 +216,7 @@ export class Calls {
       if (running?.isDismissed === true && hasNoEffect) throw dismissed(false)
       throw error instanceof Refusal && upload?.failure?.status === 422 ? upload.failure : error
     } finally {
-      if (running !== undefined) this.#running.delete(running)
+      if (running !== undefined) this.#running.remove(running)
       done()
       watched?.end(failure)
     }

@@ -3,13 +3,16 @@
 // Invariant: a dismissal drops a call that waits in a mailbox, on any thread. A write that has begun finishes, unless
 // it reads an upload, or is cancellable and its session has ended. So a call that logs its own caller out gets its reply.
 import type { Ask } from '../../core/actors/ask.ts'
+import type { Linked } from '../../core/offload/linked-list.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import type { GatewayThread } from '../thread.ts'
 import type { Upload } from './upload.ts'
 
 const MAX_MARK_INTERVAL_MS = 60_000
 
-export class RunningCall {
+export class RunningCall implements Linked<RunningCall> {
+  previous: RunningCall | undefined
+  next: RunningCall | undefined
   readonly request: AuthorizedRequest
   isDismissed = false
   /** True if rechecked-calls.ts decides whether a dismissal ends the call. */

@@ -18,6 +18,7 @@ import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
 import { numberedText, EventSink } from './event-sink.ts'
 import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
+import { CallOrder } from '../calls/call-order.ts'
 import { ReplyStream } from '../calls/streamed-reply.ts'
 import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
 import { SocketRequest } from './socket-request.ts'
@@ -37,6 +38,7 @@ interface Connection {
   readonly sink: EventSink
   readonly writer: SocketWriter
   readonly open: Map<number, SocketRequest>
+  readonly order: CallOrder
   /** Set if the server may have middleware. */
   check: MessageCheck | undefined
   isOutdatedFor?: Incoming['isOutdatedFor']
@@ -65,7 +67,7 @@ export class Sockets {
     const sink = new EventSink('{}')
     const open = new Map<number, SocketRequest>()
     const writer = new SocketWriter(socket, stream, sink, this.#frames)
-    const connection: Connection = { incoming, sink, writer, open, check: guard?.check }
+    const connection: Connection = { incoming, sink, writer, open, order: new CallOrder(), check: guard?.check }
     if (guard !== undefined) this.#limitLifetime(connection, guard)
     let isAlive = true
     const pings = setInterval(() => {
@@ -134,6 +136,7 @@ export class Sockets {
     connection.writer.takesParts ||= message.parts === true
     const request = new SocketRequest(sink, open, of, credit)
     const args = message.args && JSON.stringify(message.args)
+    if (args !== undefined) request.position = connection.order.add(message.path)
     const start = (outer: Incoming, checked: RequestMessageWire): void => {
       outer.isOutdatedFor = connection.isOutdatedFor
       if (args === undefined) void this.#follow(outer, checked, request)
@@ -183,6 +186,7 @@ export class Sockets {
     const callHeaders = { accept: 'application/json', 'content-type': 'application/json', ...message.headers }
     const inner: Incoming = new InnerIncoming(outer, this.#deps.base + path, callHeaders, request, args)
     inner.expectedCallerTag = caller
+    inner.position = request.position
     const release = request.sink.holdOpen()
     try {
       const answer = await this.#deps.answer(inner).catch(refusal => problemAnswer(this.#deps.problem(refusal)))
