@@ -121,7 +121,7 @@ export const TABLES: Readonly<Record<string, Table>> = {
     works: ['process-tell-object', 'process-ask'],
     columns: { troupe, 'JSON lines': 'JSON lines' },
   },
-  http: { subject: http, works: ['http'], columns: { troupe, hono: 'Hono' }, omit: /p99/ },
+  http: { subject: http, works: ['http', 'http-identified'], columns: { troupe, hono: 'Hono' }, omit: /p99/ },
   hosts: {
     subject: ring,
     works: ['ring-available'],

@@ -23,6 +23,8 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   'fan-out': { calls: 80, frames: 0.032, margin: 0.15 },
   'thread-spawn': { calls: 514, margin: 0.03 },
   move: { calls: 2060, margin: 0.06 },
+  post: { calls: 235, margin: 0.03 },
+  'identified-post': { calls: 339, margin: 0.03 },
   put: { calls: 7500, syncs: 3.1, margin: 0.1 },
   write: { calls: 466, roundTrips: 1.02, statements: 4, commits: 1, syncs: 1, logBytes: 210, margin: 0.05 },
   transaction: { calls: 1657, roundTrips: 1.02, statements: 8, commits: 1, syncs: 1, logBytes: 484, margin: 0.05 },

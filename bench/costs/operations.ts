@@ -1,10 +1,14 @@
 // The operations whose cost is counted. Each one sets up a system, and gives a pass that repeats it a fixed number of times.
-import { createSystem, pool, type System, thread } from '@troupe/actors'
+import { randomUUID } from 'node:crypto'
+import { createSystem, identity, pool, type System, thread } from '@troupe/actors'
+import { anyone, door, gateway, serve } from '@troupe/actors/http'
 import { persistent, postgres, transaction } from '@troupe/actors/persistent'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
+import { counter as checkedCounter } from '../peers/http-server.actors.ts'
 import { postgresUrl } from '../peers/postgres.ts'
 import { limitedRun } from '../peers/troupe-jobs.actors.ts'
+import { HttpConnection } from '../workloads/http-connection.ts'
 import { consume, counter, dictionary, increment, once, parent, produce } from './actors.ts'
 
 type Pass = () => Promise<unknown>
@@ -67,6 +71,20 @@ const channelTo = (target: number): Operation => ({
     await system.go(produce(sender, 40_000), { on: thread(0) }).done
     sender.close()
     if ((await sum.done) !== 40_000) throw new Error('the channel has lost values')
+  },
+})
+
+/** One POST at a time, so that no batch depends on the machine's load. */
+const postOf = (isIdentified: boolean): Operation => ({
+  count: 1000,
+  async prepare(system) {
+    const doors = { counter: door(await system.spawn(checkedCounter), { calls: ['add'], allow: anyone }) }
+    const ann = identity<string>('user')('ann')
+    const options = { limits: { rate: Infinity }, ...(isIdentified && { identify: () => ann }) }
+    const { url } = await serve(gateway(system, doors, options), 0)
+    const connection = await HttpConnection.open(Number(new URL(url).port))
+    const headers = (): string => (isIdentified ? `Idempotency-Key: ${randomUUID()}\r\n` : '')
+    return repeated(1000, () => connection.post('/counter/add', 1, headers()))
   },
 })
 
@@ -144,6 +162,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       }
     },
   },
+  post: postOf(false),
+  'identified-post': postOf(true),
   put: {
     count: 150,
     async prepare(_system, folder) {

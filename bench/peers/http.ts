@@ -2,6 +2,7 @@
 //
 // The server is a process of its own.
 import { fork } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { type Figures, keepInFlight, measureRate, type Plan, type Trials } from '../harness/measure.ts'
 import { HttpConnection } from '../workloads/http-connection.ts'
@@ -13,8 +14,9 @@ async function trial(
   path: string,
   width: number,
   threads: number,
+  isIdentified: boolean = false,
 ): Promise<Figures> {
-  const server = fork(new URL('./http-server.ts', import.meta.url), [kind, String(threads)], {
+  const server = fork(new URL('./http-server.ts', import.meta.url), [kind, String(threads), String(isIdentified)], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   })
   const [port] = (await once(server, 'message')) as [number]
@@ -24,7 +26,11 @@ async function trial(
   const call = async (n: number): Promise<number> => {
     const line = free.pop()!
     const before = performance.now()
-    const reply = await line.post(path, n)
+    const reply = await line.post(
+      path,
+      n,
+      isIdentified ? `Authorization: ann\r\nIdempotency-Key: ${randomUUID()}\r\n` : '',
+    )
     samples.push((performance.now() - before) * 1_000)
     free.push(line)
     return reply
@@ -41,6 +47,7 @@ async function trial(
 
 const of = (kind: 'troupe' | 'hono'): Trials => ({
   http: plan => trial(plan, kind, '/counter/add', 64, 0),
+  'http-identified': plan => trial(plan, kind, '/counter/add', 64, 0, true),
   'http-computing': plan => trial(plan, kind, '/counter/compute', 8, 2),
 })
 export const trials = of('troupe')

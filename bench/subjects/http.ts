@@ -19,11 +19,16 @@ export const http: Subject = {
           work: 'POST, the handler adds one',
           unit: '/s',
           better: 'more',
-          goals: [{ kind: 'ratio', against: 'hono', atLeast: 0.8 }],
+          goals: [{ kind: 'ratio', against: 'hono', atLeast: 1 }],
         },
         { key: coldKey('rate'), work: 'POST, the handler adds one, cold', unit: '/s', better: 'more' },
         { key: 'p99', work: 'POST, the handler adds one, p99', unit: 'µs', better: 'less' },
       ],
+    },
+    {
+      id: 'http-identified',
+      contenders,
+      figures: [{ key: 'rate', work: 'POST with a login and an Idempotency-Key', unit: '/s', better: 'more' }],
     },
     {
       id: 'http-computing',

@@ -21,10 +21,13 @@ export class HttpConnection {
     return new HttpConnection(socket)
   }
 
-  /** Posts a number as JSON, and resolves with the number in the response. Rejects unless the status is 200. */
-  post(path: string, value: number): Promise<number> {
+  /**
+   * Posts a number as JSON, and resolves with the number in the response. Rejects unless the status is 200. `headers` are
+   * further lines, each with its CRLF.
+   */
+  post(path: string, value: number, headers: string = ''): Promise<number> {
     const body = String(value)
-    const head = `POST ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: `
+    const head = `POST ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n${headers}Content-Length: `
     this.#socket.write(`${head}${body.length}\r\n\r\n${body}`)
     this.#reply = Promise.withResolvers()
     return this.#reply.promise

@@ -113,7 +113,10 @@ export function answerFrom({ status, headers: all }: Response, body: HttpAnswer[
 }
 
 /** Converts an answer into a Response. A stream ends when the caller of `incoming` leaves. */
-export function responseOf({ status, headers, cookies, body }: HttpAnswer, incoming: { signal(): AbortSignal }): Response {
+export function responseOf(
+  { status, headers, cookies, body }: HttpAnswer,
+  incoming: { signal(): AbortSignal },
+): Response {
   const response = new Response(isStream(body) ? readable(body, incoming.signal()) : (body as string | undefined), {
     status,
     headers,

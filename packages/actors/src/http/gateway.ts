@@ -462,8 +462,7 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
   listCallers(kinds: readonly string[]): Promise<ListedCaller[]> {
     return this.#admission.dismissals.list(kinds, async note => {
       const [begun, until] = [this.#running.toArray(), performance.now() + IDENTIFY_WAIT_MS]
-      while (begun.some(({ who }) => who === null) && performance.now() < until)
-        await sleep(POLL_MS)
+      while (begun.some(({ who }) => who === null) && performance.now() < until) await sleep(POLL_MS)
       for (const { who } of this.#running.toArray()) if (who) note(who)
       this.#dismissOpen(note)
     })

@@ -8,7 +8,17 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { IdentifiedCaller } from './access/admission.ts'
-import { rethrowAsDenied, consumedError, isBuffered, isReset, readBody, parsedBodyOf, tooLarge, readNodeBody, untilReset } from './calls/body.ts'
+import {
+  rethrowAsDenied,
+  consumedError,
+  isBuffered,
+  isReset,
+  readBody,
+  parsedBodyOf,
+  tooLarge,
+  readNodeBody,
+  untilReset,
+} from './calls/body.ts'
 import type { Position } from './calls/call-order.ts'
 import { Denied } from './problem.ts'
 

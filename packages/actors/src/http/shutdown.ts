@@ -54,7 +54,8 @@ export class GracefulShutdown {
     const server = this.#server
     const until = performance.now() + SHUTDOWN_TIMEOUT_MS
     this.#hasStarted = true
-    for (const { response } of this.#running.toArray()) if (!response.headersSent) response.setHeader('connection', 'close')
+    for (const { response } of this.#running.toArray())
+      if (!response.headersSent) response.setHeader('connection', 'close')
     // accept the connections in the backlog, one in each turn of the event loop
     for (let before = -1; before < this.#connected && performance.now() < until; await nextTurn())
       before = this.#connected

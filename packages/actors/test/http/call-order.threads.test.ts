@@ -35,7 +35,8 @@ async function connect(identify: NonNullable<GatewayOptions['identify']>) {
     if (of !== undefined) answered.push(of)
   })
   await once(socket, 'open')
-  const send = (calls: readonly Call[]): void => calls.forEach((call, of) => socket.send(JSON.stringify({ of, ...call })))
+  const send = (calls: readonly Call[]): void =>
+    calls.forEach((call, of) => socket.send(JSON.stringify({ of, ...call })))
   return { first, socket, answered, send }
 }
 

@@ -80,7 +80,10 @@ function headersOf(method: string, given: IncomingHttpHeaders, more: IncomingHtt
 /** Resolves when the server's listeners have responded, and discards the bytes. Rejects if they do not respond. */
 async function dispatch(server: Server, request: IncomingMessage): Promise<ResponseHead> {
   const response = new ServerResponse(request)
-  const output = new Writable({ decodeStrings: false, write: (_chunk, _encoding, done) => done() }).on('error', () => {})
+  const output = new Writable({ decodeStrings: false, write: (_chunk, _encoding, done) => done() }).on(
+    'error',
+    () => {},
+  )
   const timer = setTimeout(() => output.destroy(), RESPONSE_TIMEOUT_MS).unref()
   response.assignSocket(Object.assign(output, { setTimeout() {} }) as unknown as Socket)
   response.setHeader('cache-control', 'no-store') // after a `setHeader`, `getHeader` also shows those of `writeHead`

@@ -158,7 +158,15 @@ export class Calls {
     }
     const isSafe = isIdempotent || callKey !== undefined
     const adapt = (answer: HttpAnswer): HttpAnswer => reencode(incoming, answer)
-    const answer = this.#idempotency.once({ id, input, isTell, isRepeat: reportedAge !== undefined, isSafe, run, adapt })
+    const answer = this.#idempotency.once({
+      id,
+      input,
+      isTell,
+      isRepeat: reportedAge !== undefined,
+      isSafe,
+      run,
+      adapt,
+    })
     if (!hasStarted) incoming.position?.leave() // a repeat only waits for the answer to its first attempt
     return await answer
   }
