@@ -51,16 +51,19 @@ const ALONE = ['watchdog-worker', 'store-worker']
 const SMALL_SHARED =
   /(plug-and-play|worker-messages|socket-path|paths[\\/]memory|links[\\/]errors|store[\\/]description)\.ts$/
 
-/** True for what the core shares with the code that must load without it: threads of `run`, and what starts threads. */
-function isSharedRuntime(id: string, graph: ChunkingContext): boolean {
+/**
+ * Returns the chunk for what the core shares with the code that must load without it: `threads` for what starts threads,
+ * so that the first one starts before the codec loads, and `runtime` for what threads of `run` need too.
+ */
+function sharedChunk(id: string, graph: ChunkingContext): 'threads' | 'runtime' | null {
   const importers = new Set([id])
   for (const one of importers) for (const next of graph.getModuleInfo(one)?.importers ?? []) importers.add(next)
   const isLoadedBy = (file: RegExp): boolean => importers.values().some(one => file.test(one))
-  if (isLoadedBy(/offload-worker\.ts$/) && isLoadedBy(/offload-pool\.ts$/)) return true
-  return (
-    isLoadedBy(/(offload-worker|launch|threads[\\/]host-threads)\.ts$/) &&
-    isLoadedBy(/system[\\/](worker|open-system)\.ts$/)
-  )
+  const isOfCore = isLoadedBy(/system[\\/](worker|open-system)\.ts$/)
+  const isOfRun = isLoadedBy(/offload-worker\.ts$/)
+  const isShared = isOfCore || isOfRun || SMALL_SHARED.test(id)
+  if (isShared && isLoadedBy(/(launch|threads[\\/]host-threads)\.ts$/)) return 'threads'
+  return SMALL_SHARED.test(id) || (isOfRun && (isOfCore || isLoadedBy(/offload-pool\.ts$/))) ? 'runtime' : null
 }
 
 const output: OutputOptions = {
@@ -71,6 +74,8 @@ const output: OutputOptions = {
   minifyInternalExports: false,
   // each thread reads and parses all that it loads; the source maps have the comments
   comments: { legal: false, jsdoc: false, annotation: true },
+  // One character such as … makes V8 keep a whole file in two bytes a character, which each thread decodes and hashes.
+  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
   // A group takes the files that match, with all their imports that no group of a higher priority, or above it, has taken.
   codeSplitting: {
     groups: [
@@ -79,11 +84,11 @@ const output: OutputOptions = {
       { name: 'node-version', test: /node-version\.ts$/, priority: 4 },
       // the entry, which each thread loads with the user's modules, and the main thread without the compile cache
       { name: 'api', test: /actors[\\/]src[\\/]index\.ts$/, priority: 3 },
-      {
-        name: (id, graph) => (SMALL_SHARED.test(id) || isSharedRuntime(id, graph) ? 'runtime' : null),
-        debugName: 'runtime',
+      ...['threads', 'runtime'].map(name => ({
+        name: (id: string, graph: ChunkingContext) => (sharedChunk(id, graph) === name ? name : null),
+        debugName: name,
         priority: 3,
-      },
+      })),
       // what a thread that hosts actors runs
       {
         name: 'core',

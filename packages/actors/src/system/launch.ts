@@ -1,5 +1,5 @@
-// The first step of `createSystem`: checks the options, and starts the workers that are certain to be needed. Only then
-// does it load the core, so that all threads load their code at the same time.
+// The first step of `createSystem`: checks the options, and starts the workers that are certain to be needed, or one
+// that is likely to be. Only then does it load the core, so that all threads load their code at the same time.
 //
 // Invariant: a start that fails leaves no worker behind.
 import { createRequire } from 'node:module'
@@ -12,6 +12,9 @@ import type { System } from './system.ts'
 /** `createSystem` compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
+/** Once it is true, no worker starts early, as its start would overlap with nothing. */
+let isCoreLoaded = false
+
 /** Implements `createSystem`, except on the worker threads that a system starts for its actors. */
 export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise<System> {
   const options = (
@@ -23,25 +26,31 @@ export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise
     const settings = checkSystemOptions(options)
     if (settings.threads > 0 || settings.node !== undefined) assertNotBundled('createSystem')
     const hosts = settings.threads === 0 ? undefined : await prepareHosts(settings)
+    let system: System | undefined
     try {
       let loaded = await import('./open-system.ts')
       if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-open-system.js')
-      const system = await loaded.openSystem(options, settings, hosts, joining)
+      isCoreLoaded = true
+      system = await loaded.openSystem(options, settings, hosts, joining)
       if (system !== undefined) return system
     } finally {
+      if (system === undefined) await hosts?.early?.end()
       await Promise.all((hosts?.workers.splice(0) ?? []).map(worker => worker.end()))
     }
   }
 }
 
-async function prepareHosts({ threads, startsOnDemand, resourceLimits }: SystemSettings): Promise<Hosts> {
+async function prepareHosts({ threads, startsOnDemand, resourceLimits, offload }: SystemSettings): Promise<Hosts> {
   // Import Piscina lazily: a system without threads may be bundled, and starts faster without it.
-  const { HostThreads, hostWorker } = await import('../runtime/threads/host-threads.ts')
+  const { earlyThreadKind, EarlyWorker, HostThreads, hostWorker, poolWorker } = await import('../runtime/threads/host-threads.ts')
   const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
   const url = isRequired
     ? new URL(`./worker${extension}`, import.meta.url)
     : new URL(`./import-worker${extension}`, import.meta.url)
   const workers = Array.from({ length: startsOnDemand ? 0 : threads }, () => hostWorker(url, resourceLimits))
   for (const worker of workers) worker.prestart()
-  return { HostThreads, url, workers }
+  const kind = startsOnDemand && !isCoreLoaded ? earlyThreadKind() : undefined
+  const early =
+    kind && new EarlyWorker(kind, kind === 'behavior' ? hostWorker(url, resourceLimits) : poolWorker(offload.resourceLimits))
+  return { HostThreads, url, workers, early }
 }

@@ -11,14 +11,14 @@ import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
 import type { MainThread } from './main-thread.ts'
 
 /** What launch.ts has prepared for a system with host threads. */
-export interface Hosts extends Required<Pick<ThreadPoolOptions, 'url' | 'workers'>> {
+export interface Hosts extends Required<Pick<ThreadPoolOptions, 'url' | 'workers' | 'early'>> {
   readonly HostThreads: typeof HostThreads
 }
 
 /**
  * Starts the host threads. It runs before this thread's core and platform exist, so only its callbacks may use them.
  */
-export function startHosts(main: MainThread, { HostThreads, url, workers }: Hosts): HostThreads {
+export function startHosts(main: MainThread, { HostThreads, url, workers, early }: Hosts): HostThreads {
   const { settings, shared: parts } = main
   const { threads: count, limits, resourceLimits, rules, tracing } = settings
   const quarantine = new Quarantine()
@@ -29,6 +29,7 @@ export function startHosts(main: MainThread, { HostThreads, url, workers }: Host
     pool: {
       url,
       workers,
+      early,
       count,
       resourceLimits,
       wakePorts: main.wakePorts,

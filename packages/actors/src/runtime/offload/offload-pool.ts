@@ -21,17 +21,16 @@ import { RESOURCE_CLOSE_TIMEOUT_MS } from '../../core/resources.ts'
 import { declaredRefusals } from '../../core/values/declared-refusals.ts'
 import type { Codec } from '../codec/codec.ts'
 import type { Clock } from '../lanes/clock.ts'
-import { hostMark } from '../modules/host-mark.ts'
+import type { EarlyWorker } from './early-worker.ts'
 import type { ExitListeners } from './process-exit.ts'
 import { MAX_LOAD_MS } from '../modules/loads.ts'
 import type { ThreadOutput } from './thread-output.ts'
 import { CALLED, phaseIn, POSTED, TAKEN, threadIn, WITHDRAWN } from './job-ring.ts'
 import { OutcomeWatch } from './outcome-watch.ts'
-import { isRequired } from './own-files.ts'
 import { type FinishedJob, PendingJob, PendingJobs } from './pending-jobs.ts'
 import { PoolThread, type PoolThreadEvents } from './pool-thread.ts'
+import { poolWorker } from './pool-worker.ts'
 import { SharedClones } from './shared-clones.ts'
-import type { TaskWorkerOptions } from './task-worker.ts'
 import { MAX_DELAY_MS, within } from './time-limit.ts'
 
 export interface OffloadPoolOptions {
@@ -51,6 +50,7 @@ export interface OffloadPoolOptions {
   readonly minThreads?: number
   readonly resourceLimits?: object | undefined
   readonly exitListeners?: ExitListeners | undefined
+  readonly early?: EarlyWorker | undefined
 }
 
 const IDLE_TIMEOUT_MS = 10_000
@@ -67,9 +67,9 @@ const STRAY_TEXTS = {
 }
 
 export class OffloadPool {
-  readonly #workerOptions: TaskWorkerOptions
   readonly #options: OffloadPoolOptions
   readonly #jobs: PendingJobs
+  readonly #refusals = declaredRefusals()
   readonly #watch: OutcomeWatch
   #minThreads: number
   /** The most threads. It exceeds the option while functions are paused. */
@@ -88,22 +88,10 @@ export class OffloadPool {
   readonly #retiring = new Map<PoolThread, Promise<void>>()
 
   constructor(options: OffloadPoolOptions) {
-    const { width, lookahead, shapes, minThreads = 0, resourceLimits } = options
-    const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
+    const { width, lookahead, minThreads = 0 } = options
     this.#options = options
     this.#minThreads = minThreads
     this.#width = width
-    this.#workerOptions = {
-      url: isRequired
-        ? new URL(`./offload-worker${extension}`, import.meta.url)
-        : new URL(`./offload-import-worker${extension}`, import.meta.url),
-      name: 'serve',
-      loads: 'offload',
-      idle: Infinity, // this class ends idle threads, as Piscina would not let them close their resources
-      resourceLimits,
-      // Mark the thread as Troupe's, so that a program file loaded there halts at its createSystem call.
-      workerData: { ...hostMark, shapes, refusals: declaredRefusals() },
-    }
     // Each thread may also hold the slot of a cancelled job.
     const jobs = (this.#jobs = new PendingJobs(2 * width + lookahead, this.#clones))
     this.#watch = new OutcomeWatch(jobs.ring.signals, {
@@ -239,11 +227,14 @@ export class OffloadPool {
       number: ++this.#lastNumber,
       ring: ring.words.buffer,
       names: names.memory,
+      shapes: this.#options.shapes,
+      refusals: this.#refusals,
       clockOrigin: this.#options.clock.origin,
       output: this.#options.output?.access(),
       exitListeners: this.#options.exitListeners,
     }
-    const thread = new PoolThread(this.#workerOptions, this.#events, shared, this.#options.codec)
+    const worker = this.#options.early?.take('offload') ?? poolWorker(this.#options.resourceLimits)
+    const thread = new PoolThread(worker, this.#events, shared, this.#options.codec)
     this.#threads.set(thread.number, thread)
     this.#clones.shareAllWith(thread)
   }

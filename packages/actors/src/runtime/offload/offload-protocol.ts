@@ -2,6 +2,7 @@
 // All messages use one port, so progress arrives before its result.
 import type { MessagePort } from 'node:worker_threads'
 import type { Job, JobOutcome, PackedBytes } from '../../core/offload/job.ts'
+import type { DeclaredClass } from '../../core/platform.ts'
 import type { ClockOrigin } from '../lanes/clock.ts'
 import type { ExitListeners } from './process-exit.ts'
 import type { OutputAccess } from './thread-output.ts'
@@ -15,6 +16,9 @@ export interface OffloadTask {
   readonly ring: SharedArrayBuffer
   /** The table of the URLs and names of functions. */
   readonly names: SharedArrayBuffer
+  /** The shared table of object key lists. */
+  readonly shapes: SharedArrayBuffer
+  readonly refusals: readonly DeclaredClass[]
   readonly clockOrigin: ClockOrigin
   readonly output: OutputAccess | undefined
   readonly exitListeners?: ExitListeners | undefined

@@ -5,7 +5,6 @@
 // - Unhandled rejections are reported to the first thread, and do not end this thread.
 // - An uncaught exception ends the thread, unless an earlier job has left it behind.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { workerData } from 'node:worker_threads'
 import { messageOf } from '../../core/errors.ts'
 import { attachmentSerializer } from '../../core/offload/attachments.ts'
 import { packedError } from '../../core/offload/job.ts'
@@ -21,7 +20,6 @@ import { JobRunner } from './job-runner.ts'
 import type { OffloadRequest, OffloadTask } from './offload-protocol.ts'
 import { leaveStartFolder } from '../modules/start-folder.ts'
 import { ThreadExit } from './thread-exit.ts'
-import type { DeclaredClass } from '../../core/platform.ts'
 import { expectRefusals } from '../../core/values/declared-refusals.ts'
 import { sharedBytesHooks } from '../../core/values/shared-bytes.ts'
 import { watchShared } from '../lanes/shared-garbage.ts'
@@ -34,9 +32,6 @@ adoptTrust()
 leaveStartFolder()
 restoreCacheSetting()
 sharedBytesHooks.watch = watchShared
-expectRefusals((workerData as { refusals: DeclaredClass[] }).refusals)
-const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
-const loader = new ModuleLoader(codec)
 /** The number of the job that started the running code, or null if a resource has. */
 const jobContext = new AsyncLocalStorage<number | null | undefined>()
 
@@ -59,6 +54,9 @@ offloadedResources.find = () => resources
 
 export function serve(task: OffloadTask): void {
   if (task.output !== undefined) redirectOutput(task.output)
+  expectRefusals(task.refusals)
+  const codec = new Codec(new SharedTable(task.shapes), [attachmentSerializer])
+  const loader = new ModuleLoader(codec)
   const runner = new JobRunner(task, {
     codec,
     clock: new Clock(task.clockOrigin),
@@ -76,13 +74,13 @@ export function serve(task: OffloadTask): void {
   })
   const exit = new ThreadExit(task.exitListeners)
   process.on('unhandledRejection', reason => runner.post({ kind: 'rejection', packed: packedError(reason, codec) }))
-  process.on('uncaughtException', error => handleException(runner, error))
+  process.on('uncaughtException', error => handleException(runner, codec, error))
   saveCompileCacheSoon()
   runner.post('ready')
 }
 
 /** Reports an uncaught exception, or ends the thread with it if it may be the current job's. */
-function handleException(runner: JobRunner, error: unknown): void {
+function handleException(runner: JobRunner, codec: Codec, error: unknown): void {
   if (process.listenerCount('uncaughtException') > 1) return // the user's module handles it
   const { currentJob } = runner
   if (currentJob !== undefined && (jobContext.getStore() ?? currentJob) === currentJob) throw error

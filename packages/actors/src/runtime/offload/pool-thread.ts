@@ -23,7 +23,7 @@ import {
 } from './offload-protocol.ts'
 import type { SharedList } from './shared-clones.ts'
 import { StreamGuard } from './stream-guard.ts'
-import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
+import type { TaskWorker } from './task-worker.ts'
 import { postWithStreams, restoreStreams } from './transferred-streams.ts'
 
 export interface PoolThreadEvents {
@@ -67,7 +67,7 @@ export class PoolThread {
   #exited: Promise<void> | undefined = undefined
 
   constructor(
-    options: TaskWorkerOptions,
+    worker: TaskWorker,
     events: PoolThreadEvents,
     shared: Omit<OffloadTask, 'port' | 'words'>,
     codec: FrameCodec,
@@ -81,7 +81,7 @@ export class PoolThread {
     this.#port = port1.on('message', (notice: OffloadNotice) => this.#receive(notice))
     port1.unref()
     this.#portClosed = new Promise(resolve => port1.once('close', resolve))
-    this.#worker = new TaskWorker(options)
+    this.#worker = worker
     this.#worker
       .run(task, task.output ? [port2, task.output.port] : [port2])
       .catch((cause: unknown) => this.#ended(cause))

@@ -60,8 +60,18 @@ export class TaskWorker {
     return Atomics.load(this.#exitWords, 0) !== NO_LISTENERS
   }
 
-  /** Starts the worker ahead of its first task. If that fails, the task tries again and reports the cause. */
-  prestart(): void {
+  /** Checks the application's modules for as long as the worker runs, and warns of those that it would load wrongly. */
+  watchModules(): void {
+    const { loads } = this.#options
+    this.#unwatchModules ??= loads && watchModulesFor(loads)
+  }
+
+  /**
+   * Starts the worker ahead of its first task. If that fails, the task tries again and reports the cause. A worker that
+   * is not certain to get a task causes no warnings.
+   */
+  prestart({ isCertain } = { isCertain: true }): void {
+    if (isCertain) this.watchModules()
     // Piscina starts a worker for a task, and keeps it if the task is withdrawn from the queue. With `minThreads` it
     // would also replace a worker that has ended.
     const signal = new EventEmitter()
@@ -75,6 +85,7 @@ export class TaskWorker {
     const { promise: finished, resolve, reject } = Promise.withResolvers<void>()
     this.#rejectTask = reject
     try {
+      this.watchModules()
       this.#submit(task, transferList).catch(reject)
       if (this.#worker !== undefined)
         onWorkerMessage(this.#worker, ({ kind }) => kind === 'troupe:finished' && resolve())
@@ -104,8 +115,7 @@ export class TaskWorker {
   }
 
   #open(env: NodeJS.ProcessEnv | undefined): Piscina {
-    const { url, name, idle, workerData, resourceLimits, loads } = this.#options
-    this.#unwatchModules = loads && watchModulesFor(loads)
+    const { url, name, idle, workerData, resourceLimits } = this.#options
     this.#exitWords = createExitWords()
     const pool = new Piscina({
       filename: url.href,
@@ -150,6 +160,7 @@ export class TaskWorker {
   }
   #forget(): void {
     this.#unwatchModules?.()
+    this.#unwatchModules = undefined
     this.#pool = undefined
     this.#worker = undefined
   }

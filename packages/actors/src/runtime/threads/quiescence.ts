@@ -77,9 +77,16 @@ function handlesWithoutPorts(): readonly ReportedHandle[] {
 /** Counts the worker threads of the whole process, whoever has started them. Node.js has no list of them. */
 export class WorkerCount {
   #exited = 0
-  readonly #onWorker = (worker: Worker): void => void worker.once('exit', () => this.#exited++)
+  readonly #seen = new WeakSet<Worker>()
+  readonly #onWorker = (worker: Worker): void => {
+    if (!this.#seen.has(worker)) worker.once('exit', () => this.#exited++)
+    this.#seen.add(worker)
+  }
 
-  constructor() {
+  /** `early` is a worker that has started before, and may have exited. */
+  constructor(early: Worker | undefined) {
+    if (early?.threadId === -1) this.#exited++
+    else if (early !== undefined) this.#onWorker(early)
     process.on('worker', this.#onWorker)
   }
   /** Workers are numbered in order. One that ended unseen counts as running, so the result is never too low. */

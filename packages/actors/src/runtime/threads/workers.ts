@@ -8,6 +8,7 @@
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 import { hostMark } from '../modules/host-mark.ts'
+import type { EarlyWorker } from '../offload/early-worker.ts'
 import { TaskWorker } from '../offload/task-worker.ts'
 import { within } from '../offload/time-limit.ts'
 import type { StoreAccess } from '../store/port-connection.ts'
@@ -29,6 +30,8 @@ export interface ThreadPoolOptions {
   readonly url: URL
   /** Workers that have been started ahead. The pool takes them out of this list. */
   readonly workers?: TaskWorker[]
+  /** A worker that may not be needed. The pool's end also ends it, if nobody has taken it. */
+  readonly early?: EarlyWorker | undefined
   readonly count: number
   readonly resourceLimits: ResourceLimits | undefined
   /** The ports by which the main thread wakes workers. The pool adds one for each thread that it starts. */
@@ -90,8 +93,8 @@ export class ThreadPool {
 
   /** Starts a worker thread for actors. `lost` is called, always asynchronously, if the thread ends unexpectedly. */
   start(task: HostTask, lost: (error: unknown) => void): void {
-    const { url, workers, resourceLimits, wakePorts } = this.#options
-    const host = workers?.shift() ?? hostWorker(url, resourceLimits)
+    const { url, workers, early, resourceLimits, wakePorts } = this.#options
+    const host = workers?.shift() ?? early?.take('behavior') ?? hostWorker(url, resourceLimits)
     const { port1, port2: wakePort } = new MessageChannel()
     wakePorts?.add(task.thread, port1)
     const store = this.#options.store?.access()
@@ -160,7 +163,8 @@ export class ThreadPool {
   async end(): Promise<number[]> {
     this.#ending = true
     for (const thread of this.#running.keys()) this.stop(thread)
-    if (!(await this.#waitForExits([...this.#workers.values()].map(({ exit }) => exit))))
+    const exits = [...this.#workers.values()].map(({ exit }) => exit)
+    if (!(await this.#waitForExits([...exits, Promise.resolve(this.#options.early?.end())])))
       for (const { worker } of this.#workers.values()) worker.unref()
     return [...this.#workers.keys()]
   }

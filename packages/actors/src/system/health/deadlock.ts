@@ -9,7 +9,7 @@
 // - A process that has such a thing pays for one cheap check a second, on its main thread.
 // - A system that lets its process exit reports nothing. It releases the process, and Node.js judges the main thread.
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
-import { isMainThread } from 'node:worker_threads'
+import { isMainThread, type Worker } from 'node:worker_threads'
 import type { OffloadThread } from '../../core/offload/thread.ts'
 import { awaitsOwnPromise, rejectDeadlocked, waitsForChannel } from '../../core/thread/waiting.ts'
 import type { Endpoint } from '../../runtime/inspection/endpoint.ts'
@@ -57,13 +57,15 @@ interface DeadlockWatchDeps {
   readonly isConnected: boolean
   /** The ids of the other threads that host actors, and the number of all workers that the system accounts for. */
   threads(): { readonly hosts: readonly number[]; readonly workers: number }
+  /** A worker that has started before the system. */
+  readonly earlyWorker: Worker | undefined
   /** Returns the lines that say who waits for what. */
   describe(): Promise<string[]>
 }
 
 export class DeadlockWatch {
   readonly #deps: DeadlockWatchDeps
-  readonly #workers = new WorkerCount()
+  readonly #workers: WorkerCount
   #timer: NodeJS.Timeout | undefined
   #lastRunAt: number | undefined
   #skips = 0
@@ -72,6 +74,7 @@ export class DeadlockWatch {
 
   constructor(deps: DeadlockWatchDeps) {
     this.#deps = deps
+    this.#workers = new WorkerCount(deps.earlyWorker)
     deps.core.channels.noteTime()
     this.#schedule()
   }

@@ -1,0 +1,80 @@
+// A worker that starts before it is certain to be needed, so that it loads Troupe while the first thread does.
+//
+// Invariants:
+// - It runs no code of the program before its task, and ends if it gets no task in time.
+// - It gets a task only if a new worker would inherit the same from the process. Otherwise it ends.
+import { hasSubscribers } from 'node:diagnostics_channel'
+import { getPriority } from 'node:os'
+import { cachedDataVersionTag } from 'node:v8'
+import type { Worker } from 'node:worker_threads'
+import { definingModules } from '../../core/behaviors/evaluations.ts'
+import { scriptFile } from '../modules/application-files.ts'
+import { currentTrust } from '../modules/authorities.ts'
+import { loadingMode } from '../modules/importer.ts'
+import type { ThreadKind } from '../modules/module-watch.ts'
+import { nodeFlags } from '../modules/node-flags.ts'
+import { environmentDataOf } from './private-apis.ts'
+import type { TaskWorker } from './task-worker.ts'
+
+const UNUSED_TIMEOUT_MS = 1_000
+/** With any other flag, such as a preload or a profiler, a thread may print or write a file even if it is never used. */
+const SILENT_FLAG = /^(-C|--(conditions|disable-warning|no-warnings|enable-source-maps|env-file|max-(old|semi)-space))/
+
+/** Returns the kind of thread that the program is likely to need first, or undefined if none may start early. */
+export function earlyThreadKind(): ThreadKind | undefined {
+  if ('bun' in process.versions || 'deno' in process.versions || process.env['NODE_V8_COVERAGE']) return undefined
+  if (isWatched(0) || !nodeFlags(/(?<!\S)-\S+/g).every(flag => SILENT_FLAG.test(flag))) return undefined
+  const modules = definingModules().filter(({ url }) => scriptFile(url) !== undefined)
+  if (modules.some(({ loader }) => loader === 'tool')) return undefined
+  return (['behavior', 'offload'] as const).find(kind => modules.some(({ kinds }) => kinds.has(kind)))
+}
+
+/** True if the program is notified of new workers. Each open system has one of the `listeners`. */
+const isWatched = (listeners: number): boolean =>
+  process.listenerCount('worker') > listeners || hasSubscribers('worker_threads')
+
+/** What a worker takes from the process when it starts, apart from environment data. The tag covers V8's flags. */
+function inheritance(): string {
+  const { env, argv, execArgv } = process
+  return JSON.stringify([env, argv, execArgv, currentTrust(), loadingMode.testServer, getPriority(), cachedDataVersionTag()])
+}
+
+export class EarlyWorker {
+  /** Undefined if no thread could be started. */
+  readonly thread: Worker | undefined
+  readonly #kind: ThreadKind
+  readonly #environmentData: ReadonlyMap<unknown, unknown> | undefined
+  readonly #inheritance: string
+  readonly #timer: NodeJS.Timeout
+  #unused: TaskWorker | undefined
+  #ended: Promise<void> | undefined
+
+  constructor(kind: ThreadKind, worker: TaskWorker) {
+    this.#environmentData = environmentDataOf(() => worker.prestart({ isCertain: false }))
+    this.thread = worker.worker
+    this.#kind = kind
+    this.#unused = worker
+    this.#inheritance = inheritance()
+    this.#timer = setTimeout(() => void this.end(), UNUSED_TIMEOUT_MS).unref()
+    // Environment data may hold objects, whose changes cannot be detected.
+    if (this.#environmentData?.size !== 0) void this.end()
+  }
+
+  /** Returns the worker at most once. Undefined means that the caller must start its own. */
+  take(kind: ThreadKind): TaskWorker | undefined {
+    if (kind !== this.#kind || this.#unused === undefined) return undefined
+    this.#unused.watchModules() // It may set environment data.
+    if (this.#environmentData?.size !== 0 || isWatched(1) || inheritance() !== this.#inheritance) void this.end()
+    return this.#release()
+  }
+  /** Ends the worker, unless it has been taken. */
+  async end(): Promise<void> {
+    await (this.#ended ??= this.#release()?.end())
+  }
+  #release(): TaskWorker | undefined {
+    const worker = this.#unused
+    this.#unused = undefined
+    clearTimeout(this.#timer)
+    return worker
+  }
+}
