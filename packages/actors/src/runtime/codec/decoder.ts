@@ -16,7 +16,8 @@ import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
 import { readNumbers } from './number-arrays.ts'
 import type { RecordShapes } from './record-shapes.ts'
 
-const CACHED_KEYS = 512
+/** Enough for objects that serve as dictionaries, such as counts by word. */
+const CACHED_KEY_BITS = 12
 /** The average memory overhead of a value in bytes: a slot, and the header of a string or object. */
 export const VALUE_BYTES = 24
 /**
@@ -37,7 +38,7 @@ export class Decoder {
   readonly #shapes: RecordShapes | undefined
   readonly #unpackr = new Unpackr(LEAF_OPTIONS)
   /** A cache of recurring keys. V8 stores a property fastest under a string that has been a key before. */
-  readonly #keys: string[] = new Array<string>(CACHED_KEYS).fill('')
+  readonly #keys: string[] = new Array<string>(2 ** CACHED_KEY_BITS).fill('')
   #bytes: Buffer = NO_BYTES
   #at = 0
   #end = 0
@@ -167,8 +168,9 @@ export class Decoder {
     const start = this.#at + 1
     const length = bytes[start - 1]! - FIX_STRING
     if (!(length > 0 && length < 32)) return this.#newKey()
-    const hash = length * 97 + bytes[start]! * 31 + bytes[start + (length >> 1)]! * 7 + bytes[start + length - 1]!
-    const slot = hash & (CACHED_KEYS - 1)
+    let hash = length
+    for (let at = start; at < start + length; at++) hash = Math.imul(hash ^ bytes[at]!, 0x9e3779b1)
+    const slot = hash >>> (32 - CACHED_KEY_BITS)
     const known = this.#keys[slot]!
     if (known.length === length) {
       let i = 0
