@@ -4,10 +4,12 @@
 // symbol keys, are ignored.
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { endSerializer } from '../core/channels/ends.ts'
 import { nativeOf } from '../core/values/natives.ts'
 import { serializerOf } from '../core/values/sendable.ts'
 import { receiver, type Sends } from './host.ts'
+
+/** The tag of `endSerializer`. Importing that would add all code for channels to the package's entry. */
+const CHANNEL_TAG = 'channel'
 
 /**
  * Copies a value as a message would. Refs in the copy send on behalf of `owner`, an actor of this thread, or else
@@ -31,7 +33,7 @@ export function isEqualValue(by: Sends, a: unknown, b: unknown): boolean {
       return Buffer.compare(left as Uint8Array, right as Uint8Array) === 0
     const [ours, theirs] = [partsOf(left, core), partsOf(right, core)]
     if (ours.kind !== theirs.kind || ours.parts.length !== theirs.parts.length) return false
-    if (ours.kind === endSerializer) return ours.parts.every((part, at) => part === theirs.parts[at])
+    if (ours.kind === CHANNEL_TAG) return ours.parts.every((part, at) => part === theirs.parts[at])
     return ours.parts.every((part, at) => isEqual(part, theirs.parts[at]))
   }
   return isEqual(a, b)
@@ -42,7 +44,7 @@ function partsOf(value: object, core: unknown): { readonly kind: unknown; readon
   const prototype = Object.getPrototypeOf(value) as object | null
   const kind = serializerOf(value)
   // Compare the ends of Go-style channels by identity, because serializing one would count as sending it.
-  if (kind === endSerializer) return { kind, parts: [prototype, (value as { chan: unknown }).chan] }
+  if (kind?.tag === CHANNEL_TAG) return { kind: CHANNEL_TAG, parts: [prototype, (value as { chan: unknown }).chan] }
   if (kind !== undefined) return { kind, parts: [kind.pack(value, core)] }
   const native = nativeOf(value, prototype)
   if (native !== undefined) return { kind: native, parts: native.parts(value) }

@@ -9,7 +9,7 @@ import type { FollowerWire } from '../../core/turns/actor-feed.ts'
 import { type TimerData, UserTimer } from '../../core/turns/self-calls.ts'
 import { openTurns } from '../../core/turns/turn.ts'
 import { receiver, type Sends } from '../host.ts'
-import { localCell } from './local-actor.ts'
+import { localCell } from './local-cell.ts'
 
 export type { FollowerWire, TimerData }
 

@@ -12,6 +12,7 @@ import { ASKED } from '../../core/frames/message.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { openTurns } from '../../core/turns/turn.ts'
 import { receiver, type Sends } from '../host.ts'
+import { localCell } from './local-cell.ts'
 
 /** True if an actor of this thread has stopped or is about to, so that it would not handle a new message. */
 export function isEnding(by: Sends, ref: AnyRef): boolean {
@@ -31,11 +32,6 @@ export function openTurnOf(by: Sends, ref: AnyRef): number | undefined {
 /** Tells the followers of an actor of this thread that its state has changed outside its turns, as by a merge. */
 export function refreshLiveAnswers(by: Sends, ref: AnyRef): void {
   localCell(by, ref)?.extra?.feed?.onChangedElsewhere(false)
-}
-
-export function localCell(by: Sends, ref: AnyRef): Cell | undefined {
-  const { directory, routes } = receiver(by).core
-  return directory.at(routes.of((ref as unknown as ActorRef).address))
 }
 
 /** The size of the messages that each host holds. */
