@@ -42,7 +42,8 @@ export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise
 
 async function prepareHosts({ threads, startsOnDemand, resourceLimits, offload }: SystemSettings): Promise<Hosts> {
   // Import Piscina lazily: a system without threads may be bundled, and starts faster without it.
-  const { earlyThreadKind, EarlyWorker, HostThreads, hostWorker, poolWorker } = await import('../runtime/threads/host-threads.ts')
+  const { earlyThreadKind, EarlyWorker, HostThreads, hostWorker, poolWorker } =
+    await import('../runtime/threads/host-threads.ts')
   const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
   const url = isRequired
     ? new URL(`./worker${extension}`, import.meta.url)
@@ -51,6 +52,9 @@ async function prepareHosts({ threads, startsOnDemand, resourceLimits, offload }
   for (const worker of workers) worker.prestart()
   const kind = startsOnDemand && !isCoreLoaded ? earlyThreadKind() : undefined
   const early =
-    kind && new EarlyWorker(kind, kind === 'behavior' ? hostWorker(url, resourceLimits) : poolWorker(offload.resourceLimits))
+    kind &&
+    new EarlyWorker(kind, kind === 'behavior' ? hostWorker(url, resourceLimits) : poolWorker(offload.resourceLimits))
+  // Node.js emits `worker` in the next tick. No listener that is added after the start may get it for this one.
+  if (early !== undefined) await new Promise(done => process.nextTick(done))
   return { HostThreads, url, workers, early }
 }

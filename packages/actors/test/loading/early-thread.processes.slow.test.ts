@@ -52,7 +52,9 @@ describe.each(['actor', 'run'] as const)('the first thread for %s', defined => {
     const body = `await call(system)
       console.log(process.report.getReport().workers[0].javascriptHeap.memoryLimit < 2 ** 29)
       await system.close()`
-    expect(await outputOf(defined, body, { options: defined === 'run' ? `offload: { ${limits} }` : limits })).toBe('true')
+    expect(await outputOf(defined, body, { options: defined === 'run' ? `offload: { ${limits} }` : limits })).toBe(
+      'true',
+    )
   })
 })
 
@@ -60,7 +62,12 @@ test.each([
   ['process.env', '', `process.env.LATE = 'new'`, '2,,new,,undefined'],
   ['process.argv', '', `process.argv.push('new')`, '2,,,new,undefined'],
   ["V8's flags", '', `process.getBuiltinModule('node:v8').setFlagsFromString('--expose-gc')`, '2,,,,function'],
-  ['an object in environment data', `const data = {}; setEnvironmentData('key', data)`, `data.value = 1`, '2,1,,,undefined'],
+  [
+    'an object in environment data',
+    `const data = {}; setEnvironmentData('key', data)`,
+    `data.value = 1`,
+    '2,1,,,undefined',
+  ],
   ["the listeners of 'worker'", '', `process.on('worker', () => console.log('seen'))`, 'seen\n2,,,,undefined'],
 ])('the first thread follows a change of %s after createSystem', async (_, before, change, expected) => {
   expect(await outputOf('actor', `${change}\n${CALL}`, { before })).toBe(expected)
@@ -77,15 +84,18 @@ test.each<[string, keyof typeof DEFINITIONS, Program, string]>([
 
 describe('a thread that no call uses', () => {
   test('ends by itself, and a later call gets a new one', async () => {
-    expect(await outputOf('actor', `while (running() > 0) await sleep(100)\n${CALL}`)).toBe('2,,,,undefined')
+    expect(await outputOf('actor', `await sleep(1_100)\nwhile (running() > 0) await sleep(100)\n${CALL}`)).toBe(
+      '2,,,,undefined',
+    )
   })
 
   test('has ended when close resolves', async () => {
-    expect(await outputOf('run', 'await system.close()\nconsole.log(running())')).toBe('0')
+    expect(await outputOf('run', 'await sleep(300)\nawait system.close()\nconsole.log(running())')).toBe('0')
   })
 
   test('has ended when createSystem rejects', async () => {
-    const before = `await createSystem({ tracing: { module: 'file:///missing.js' } }).catch(() => console.log(running()))`
+    const before = `await createSystem({ tracing: { module: 'file:///missing.js' } }).catch(() => sleep(300))
+      console.log(running())`
     expect(await outputOf('actor', 'await system.close()', { before })).toBe('0')
   })
 

@@ -36,7 +36,15 @@ const isWatched = (listeners: number): boolean =>
 /** What a worker takes from the process when it starts, apart from environment data. The tag covers V8's flags. */
 function inheritance(): string {
   const { env, argv, execArgv } = process
-  return JSON.stringify([env, argv, execArgv, currentTrust(), loadingMode.testServer, getPriority(), cachedDataVersionTag()])
+  return JSON.stringify([
+    env,
+    argv,
+    execArgv,
+    currentTrust(),
+    loadingMode.testServer,
+    getPriority(),
+    cachedDataVersionTag(),
+  ])
 }
 
 export class EarlyWorker {

@@ -77,11 +77,7 @@ function handlesWithoutPorts(): readonly ReportedHandle[] {
 /** Counts the worker threads of the whole process, whoever has started them. Node.js has no list of them. */
 export class WorkerCount {
   #exited = 0
-  readonly #seen = new WeakSet<Worker>()
-  readonly #onWorker = (worker: Worker): void => {
-    if (!this.#seen.has(worker)) worker.once('exit', () => this.#exited++)
-    this.#seen.add(worker)
-  }
+  readonly #onWorker = (worker: Worker): void => void worker.once('exit', () => this.#exited++)
 
   /** `early` is a worker that has started before, and may have exited. */
   constructor(early: Worker | undefined) {
