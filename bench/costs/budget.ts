@@ -13,7 +13,7 @@ export interface Budget extends Cost {
 export const BUDGETS: Readonly<Record<string, Budget>> = {
   tell: { calls: 30.46, margin: 0.02 },
   ask: { calls: 37.47, margin: 0.02 },
-  channel: { calls: 27.05, margin: 0.02 },
+  channel: { calls: 25.08, margin: 0.02 },
   child: { calls: 211.8, margin: 0.02 },
   'thread-tell': { calls: 94.95, margin: 0.02 },
   'thread-ask': { calls: 131.5, margin: 0.02 },

@@ -25,8 +25,8 @@ export interface Receiver<T> extends AsyncIterable<T> {
    */
   receive(options?: WaitOptions): Promise<Received<T>>
   /**
-   * Takes a value if there is one, without waiting; otherwise `undefined`. If the channel lives on another thread and has no
-   * capacity or a very large value, the first call only asks for the value: try again.
+   * Takes a value if there is one, without waiting; otherwise `undefined`. Throws InvalidCall if it cannot reach the next
+   * value, as on another node. Use `receive` with a `deadline` there.
    */
   tryReceive(): Received<T> | undefined
   /** Returns a case for `select` that receives the next value from this channel. */

@@ -37,7 +37,7 @@ export function select<C extends CaseRecord>(cases: C, options?: { signal?: Abor
   }
 }
 
-/** Like `select` over Go-style channels, but never waits: `undefined` if no case is ready. */
+/** Like `select` over Go-style channels, but never waits: `undefined` if no case is ready. Throws like `tryReceive`. */
 export function trySelect<C extends CaseRecord>(cases: C): Won<C> | undefined {
   return tryFrom(cases as unknown as Cases) as Won<C> | undefined
 }

@@ -44,7 +44,9 @@ describe('the work for a value does not grow with the backlog', () => {
         await cores.sim.sleep(100)
         expect(await receiver!.receive()).toEqual({ value: n })
       }
-      expect(copies()).toEqual({ pushes: 5_000, seals: 2 })
+      // At the home, each pause costs a preview of the first 64 values.
+      expect(copies().pushes).toBeLessThan(5_000 + 20 * 65)
+      expect(copies().seals).toBe(2)
       for (const n of upTo(5_000).slice(20)) expect(await home!.receive()).toEqual({ value: n })
       await cores.sim.sleep(100)
       expect(hasRing(home!)).toBe(true)

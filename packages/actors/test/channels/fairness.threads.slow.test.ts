@@ -33,22 +33,20 @@ for (const ground of [inSimulations, acrossNodes]) {
   })
 }
 
-test('a poll that misses a value on another node warns once, and one that waits for the end does not', () =>
+test('a poll that misses a value on another node throws, and one that waits for the end does not', () =>
   simulateNodes(
     1,
     async cluster => {
       const system = cluster.system('a')
-      const warnings: string[] = []
-      system.on('log', ({ text }) => warnings.push(text))
-      for (const count of [0, 1]) {
+      const poll = async (count: number): Promise<void> => {
         const channel = await system.go(fill(count, 1), { on: node('b') }).done
-        for (let tries = 0; tries < 10 && channel.tryReceive() === undefined; tries++) {
+        for (let tries = 0; channel.tryReceive() === undefined; tries++) {
           if (tries === 5) channel.close()
           await system.sleep(100)
         }
-        expect(warnings).toHaveLength(count)
       }
-      expect(warnings[0]).toContain('cannot reach a channel on another node')
+      await poll(0)
+      await expect(poll(1)).rejects.toThrow(/cannot reach the next value, which is on another node/)
     },
     { nodes: 2 },
   ))

@@ -207,7 +207,8 @@ describe('an end in a value that was to be sent is let go', () => {
         const sent = channel.send(value)
         await cores.until(() => chanOf(channel).home !== undefined)
         await cores.sim.sleep(50)
-        expect(pins(cores, 1)).toBe(1)
+        // A preview has a copy of the waiting value.
+        expect(pins(cores, 1)).toBe(chanOf(channel).home!.preview === undefined ? 1 : 2)
         expect((await home.receive()).value).toMatchObject({ n: 0 })
         await sent
       })

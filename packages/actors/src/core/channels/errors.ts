@@ -28,6 +28,12 @@ export function leftError({ id }: { id: ActorId }, nodeId: string | undefined): 
   return new NodeLost(text, { actor: id, ran: 'unknown', cause: new WorkCut('only actors move to another node') })
 }
 
+/** The error for `tryReceive` or `trySelect`, if the channel may have a value that only its home could hand over. */
+export function unreachableError(id: ActorId, where: 'thread' | 'node'): InvalidCall {
+  const advice = 'use receive with a deadline, or select with after(1)'
+  return new InvalidCall(`${id}: a try cannot reach the next value, which is on another ${where}; ${advice}`)
+}
+
 /** The error for a select's send case whose `moved` (zero-copy) bytes were given away while the select waited. */
 export function goneError(): InvalidCall {
   return new InvalidCall(

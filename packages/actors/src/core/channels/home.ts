@@ -18,6 +18,7 @@ import { discard, type HeldValue, isDetached, takeOffered, withEndsDecoded } fro
 import { type Loan, stopPrefetches } from './remote/loans.ts'
 import type { ChannelPeers } from './remote/peers.ts'
 import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING } from './way.ts'
+import type { Preview } from './preview.ts'
 import type { Room } from './remote/room.ts'
 import type { RingControl } from './ring-control.ts'
 import { RECEIVES, SENDS } from './moves/sides.ts'
@@ -54,6 +55,8 @@ export class Home {
   room: Room | undefined = undefined
   /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
+  /** Shows the next values to the tries of other threads. Set while there are peers, if the threads share memory. */
+  preview: Preview | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
   received = 0
@@ -113,6 +116,7 @@ export class Home {
    * the sender must wait.
    */
   place(value: HeldValue, hasSlot = false, isTry = false): boolean {
+    this.preview?.interrupt()
     // Hand the value straight to a receiver only if no earlier value waits. One can wait despite queued receivers, if
     // those are selects that other channels have locked.
     const isNext = this.senders.first === undefined && this.buffer.count === 0
@@ -165,6 +169,7 @@ export class Home {
 
   /** Takes the next value without waiting, or returns NOTHING or DRAINED. A poll cannot wait for a pause to end. */
   get(isTry = false, isPoll = false): HeldValue | typeof NOTHING | typeof DRAINED {
+    this.preview?.interrupt()
     const { buffer } = this
     if (this.pauses > 0 && !(isPoll && buffer.count > 0)) return NOTHING
     if (buffer.count > 0) {
@@ -229,6 +234,7 @@ export class Home {
 
   /** Completes all waiters that can proceed. */
   settle(): void {
+    this.preview?.interrupt()
     const { buffer } = this
     let madeProgress = true
     while (madeProgress) {

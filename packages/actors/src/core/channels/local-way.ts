@@ -28,6 +28,7 @@ export class LocalWay implements Way<Wait> {
     const { core, key } = this.#chan
     this.#chan.checkOpen(call)
     if (key !== undefined && owner !== undefined) recordSentTo(core.channels, owner, key)
+    home.preview?.interrupt()
     if (call === 'trySend') home.room?.gauge?.markPolled()
     if (!home.blocked) return this.#place(offer(core, value), call)
     home.peers?.revoke()

@@ -119,6 +119,7 @@ export class RingControl {
   tryOpen(): boolean {
     const home = this.#home
     const { chan, capacity, room } = home
+    home.preview?.interrupt()
     this.#isWanted = true
     this.isOpening = this.#canOpen() && home.granted > 0
     if (this.isOpening) home.peers!.revoke()

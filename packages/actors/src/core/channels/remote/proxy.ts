@@ -16,7 +16,9 @@ import { TimerNode } from '../../timers.ts'
 import type { Chan, ChannelOverflow } from '../channel.ts'
 import type { Port } from '../ring/port.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
-import { CAN_RECEIVE, CAN_SEND } from '../way.ts'
+import { unreachableError } from '../errors.ts'
+import { takePreviewed } from '../preview.ts'
+import { CAN_RECEIVE, CAN_SEND, NOTHING } from '../way.ts'
 import { RemoteReadiness } from './readiness.ts'
 import { SendSlots } from './send-slots.ts'
 import type { Wait } from '../waiter.ts'
@@ -27,8 +29,7 @@ import { wakeFlushes } from './send-order.ts'
 const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
-const BLIND_POLL =
-  'a try cannot reach a channel on another node, except to send into its buffer; use send or receive with a deadline, or select with after(1)'
+const BLIND_POLL = 'a try cannot reach a receiver on another node; use send with a deadline, or select with after(1)'
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
@@ -47,6 +48,7 @@ export class Proxy extends TimerNode {
   readonly slots: SendSlots
   #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
+  #isReportDue = false
   #isWatchingRoom = false
   #hasAbandoned = false
   #hasSentClose = false
@@ -203,14 +205,30 @@ export class Proxy extends TimerNode {
     this.#hasSentClose = false
   }
 
-  /** Handles a poll that has not sent or received. If later ones cannot succeed either, it warns. */
+  /** Takes a value for `tryReceive`, or returns NOTHING. Throws if the home may have one that this thread cannot reach. */
+  poll(chan: Chan): HeldValue {
+    if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takePreviewed(chan)
+    if (this.readiness?.isReportedReady(CAN_RECEIVE) === true) throw unreachableError(chan.id, 'node')
+    return NOTHING
+  }
+  /** Makes the home end a preview that a try has used. Further tries of the running code can use it first. */
+  reportTry(): void {
+    if (this.#isReportDue) return
+    this.#isReportDue = true
+    void Promise.resolve().then(() => {
+      this.#isReportDue = false
+      this.#lastMoveRequestAt = -Infinity
+      if (this.entry.proxy === this) this.requestHome()
+    })
+  }
+  /** Handles a poll that has not sent or received. If later sends cannot succeed either, it warns. */
   missed(sends: boolean): void {
     if (sends && this.slots.knowsRoom) return
     this.requestHome()
     const { readiness } = this
     if (this.entry.homeThread < FIRST_REMOTE_THREAD || readiness === undefined || readiness.isDrained) return
-    if (sends && (this.closed || this.slots.credit > 0 || this.overflow !== 'wait')) return
-    if (readiness.isReportedReady(sends ? CAN_SEND : CAN_RECEIVE)) this.core.channels.warnOnce(this.key, BLIND_POLL)
+    if (!sends || this.closed || this.slots.credit > 0 || this.overflow !== 'wait') return
+    if (readiness.isReportedReady(CAN_SEND)) this.core.channels.warnOnce(this.key, BLIND_POLL)
   }
   /**
    * Asks for the home to move to this thread, which is its only receiver or polls it. For a poll, a ring does as well.

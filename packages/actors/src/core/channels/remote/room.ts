@@ -11,6 +11,7 @@ import { PUT_BY_GAUGE, REVOKE, ROOM } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { Gauge, wrapped } from '../ring/gauge.ts'
 import { RingControl } from '../ring-control.ts'
+import { Preview } from '../preview.ts'
 import type { Home } from '../home.ts'
 import type { ChannelPeer } from './peers.ts'
 
@@ -19,8 +20,9 @@ export const MAX_ROOM: number = 2 ** 28
 /** Reduces a sum of the counts in reports to a small signed number, since those wrap at 30 bits. */
 export const wrappedTries = (count: number): number => (count << 2) >> 2
 
-/** Creates a home's Room and RingControl when other threads begin to use it. Only a buffer that blocks senders needs them. */
+/** Prepares a home for other threads. Only a buffer that blocks senders needs a Room and a RingControl. */
 export function equip(home: Home, known?: number): void {
+  if (home.core.platform.ringMemory !== undefined) home.preview = new Preview(home)
   if (home.capacity === 0 || home.overflow !== 'wait') return
   home.room = new Room(home, known)
   if (home.room.gauge !== undefined && home.core.platform.ringMemory !== undefined)

@@ -140,7 +140,7 @@ export class Ring {
   }
   /** Returns undefined if the arena lacks room. */
   static create(arena: Arena, capacity: number, minCells: number = capacity): Ring | undefined {
-    const size = 2 ** log2(minCells)
+    const size = 2 ** Math.ceil(Math.log2(minCells))
     const address = arena.allocate(HEADER_BYTES)
     const cells = address && arena.allocate(8 * size)
     if (cells === 0) return void (address && arena.free(address))

@@ -26,10 +26,13 @@ export type Requeued = [ticket: number, arrival: number][]
 /** What another thread needs in order to find a ring: the address of its seats, and the thread that owns its memory. */
 export type RingLocation = readonly [address: number, owner: number]
 
-/** What rings need of a thread's record of a channel. */
-export interface RingEntry {
+/** The key under which a gauge lists a ring, and the ring's capacity. */
+export interface RingName {
   readonly key: ChannelKey
   readonly capacity: number
+}
+/** What rings need of a thread's record of a channel. */
+export interface RingEntry extends RingName {
   readonly homeThread: number
   readonly epoch: number
   readonly proxy: { closed: boolean } | undefined
@@ -91,7 +94,7 @@ export class Rings {
   // ── finding rings ───────────────────────────────────────────────────────────────────────────────────────────
 
   /** Creates a ring that no other thread knows yet. Returns undefined if the arena is full. */
-  create({ key, capacity }: RingEntry, cells: number): RingHold | undefined {
+  create({ key, capacity }: RingName, cells: number): RingHold | undefined {
     const { thread, threads } = this.#core.platform
     const ring = Ring.create(this.arena, capacity, cells)
     const id = (this.#lastRingId = (this.#lastRingId % 0x7fff_ffff) + 1)
@@ -103,7 +106,7 @@ export class Rings {
   /** Gives a channel a port to the ring that its gauge lists. Returns undefined if there is none that it can use. */
   join(chan: Chan, entry: RingEntry, gauge: Gauge): Port | undefined {
     this.retireHoldOf(entry)
-    entry.ringHold = this.#withListed(entry, gauge, hold => {
+    entry.ringHold = this.withListed(entry, gauge, hold => {
       if (hold.ring.state !== 'sealed' && hold.seats.tryTake()) return hold
       this.#seal(entry, hold)
       return undefined
@@ -117,13 +120,13 @@ export class Rings {
     hold.seats.tryTake()
     return (chan.way = new Port(chan, this, hold))
   }
-  #holdAt({ key, capacity }: RingEntry, [address, owner]: RingLocation): RingHold {
+  #holdAt({ key, capacity }: RingName, [address, owner]: RingLocation): RingHold {
     const seats = new Seats(this.arena, address)
     return new RingHold(key, new Ring(this.arena, seats.ringAddress, capacity), seats, owner)
   }
   /** Seals the ring that a gauge lists, so that the gauge counts all slots. Returns the number of its values. */
   sealListed(entry: RingEntry, gauge: Gauge): number {
-    return this.#withListed(entry, gauge, hold => (this.#seal(entry, hold) ? Infinity : hold.ring.count)) ?? 0
+    return this.withListed(entry, gauge, hold => (this.#seal(entry, hold) ? Infinity : hold.ring.count)) ?? 0
   }
   /** Returns true if the ring is closed, too. */
   #seal(entry: RingEntry, { ring, seats }: RingHold): boolean {
@@ -137,7 +140,8 @@ export class Rings {
     if (isInProcess && !peers.hasLost(homeThread))
       channels.sendToPeer(homeThread, key, REQUEUED, ringId, thread, 0, requeued)
   }
-  #withListed<T>(entry: RingEntry, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
+  /** Calls `use` with the ring that a gauge lists, if there is one. Its memory stays valid for that call. */
+  withListed<T>(entry: RingName, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
     const { arena } = this
     const { key } = entry
     const address = gauge.ringOf(key)

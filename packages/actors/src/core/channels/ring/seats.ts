@@ -31,6 +31,8 @@ const HOME = 7
 /** The seat that has last received or begun to wait, and how often that has changed since the home last moved. */
 const LAST_RECEIVER = 8
 const RECEIVER_CHANGES = 9
+/** Two words: the claim of the select whose value a preview has (../preview.ts). The first is its index + 1. */
+const CLAIM = 10
 const HEADER_WORDS = 16
 
 // The words of a seat.
@@ -109,6 +111,14 @@ export class Seats {
   set home(thread: number) {
     Atomics.store(this.#words, this.#at + HOME, thread)
     Atomics.store(this.#words, this.#at + RECEIVER_CHANGES, 0)
+  }
+  get claim(): readonly [at: number, word: number] | undefined {
+    const at = Atomics.load(this.#words, this.#at + CLAIM) - 1
+    return at < 0 ? undefined : [at, Atomics.load(this.#words, this.#at + CLAIM + 1)]
+  }
+  setClaim(at: number, word: number): void {
+    Atomics.store(this.#words, this.#at + CLAIM, at + 1)
+    Atomics.store(this.#words, this.#at + CLAIM + 1, word)
   }
 
   // ── who has a seat ──────────────────────────────────────────────────────────────────────────────────────────

@@ -1,0 +1,160 @@
+// Lets `tryReceive` on another thread of this process find the values of a channel that has no ring. When such a channel is
+// quiet, its home copies the next values into a small ring, the preview. The originals stay in its buffer, or with their
+// waiting senders.
+//
+// Invariants:
+// - The home ends the preview before it changes or takes a value or a sender. It then removes those that tries have taken.
+// - A preview that lacks values is sealed, so a try that has emptied it knows that it cannot reach the next one.
+// - The value of a select is alone in its preview. A try holds the select's claim while it takes that value.
+import { birthOf, type ChannelKey, keyOf, serialOf } from '../frames/channel-frame.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { Alarm } from '../timers.ts'
+import type { Chan } from './channel.ts'
+import { unreachableError } from './errors.ts'
+import type { Home } from './home.ts'
+import { Gauge } from './ring/gauge.ts'
+import type { RingHold, RingName } from './ring/rings.ts'
+import { type HeldValue, isDetached, packable } from './value.ts'
+import type { Waiter } from './waiter.ts'
+import { NOTHING } from './way.ts'
+
+/** A channel gets a preview once it has had no operation for this long. */
+const QUIET_MS = 2
+const MAX_VALUES = 64
+/** A preview takes no further value once it has this many bytes. */
+const MAX_BYTES = 2 ** 20
+
+/** A preview is listed in a gauge of its own, under a key that no channel has. */
+const previewOf = (key: ChannelKey): RingName => ({
+  key: keyOf(birthOf(key) + 2 ** 16, serialOf(key)),
+  capacity: MAX_VALUES,
+})
+
+interface Shown {
+  readonly hold: RingHold
+  readonly gauge: Gauge
+  /** For each value: its sender, unless it is in the buffer, and the channel ends that its copy has pinned. */
+  readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[] }[]
+}
+
+export class Preview {
+  readonly #home: Home
+  readonly #timer = new Alarm(() => (this.#isQuiet ? this.#show() : this.#awaitQuiet()))
+  #isQuiet = true
+  #shown: Shown | undefined = undefined
+
+  constructor(home: Home) {
+    this.#home = home
+  }
+  /** Call this before each operation of the home. */
+  interrupt(): void {
+    if (this.#timer.slot < 0) this.#awaitQuiet()
+    else this.#isQuiet = false
+    if (this.#shown !== undefined) this.#end(this.#shown)
+  }
+  #awaitQuiet(): void {
+    const { timers, platform } = this.#home.core
+    this.#isQuiet = true
+    timers.set(this.#timer, platform.now() + QUIET_MS)
+  }
+
+  /** Shows the values ahead of the first try on an end that is being encoded. */
+  showSoon(): void {
+    const { buffer, senders } = this.#home
+    if (buffer.count > 0 || senders.first !== undefined) void Promise.resolve().then(() => this.#show())
+  }
+  #show(): void {
+    const { chan, core, buffer, senders, peers, preview, pauses } = this.#home
+    if (preview !== this || chan.home !== this.#home || chan.way.kind === 'ring' || this.#shown !== undefined) return
+    if ((chan.broken ?? core.channels.closed) !== undefined || pauses > 0) return
+    if (buffer.count === 0 && senders.first === undefined) return
+    if (peers!.entry.pins === 0 && !peers!.all.some(({ thread }) => thread < FIRST_REMOTE_THREAD)) return
+    const entry = previewOf(chan.key!)
+    const gauge = Gauge.open(core.platform.gauges, entry.key, 0)
+    const hold = gauge && core.channels.ensureRings().create(entry, MAX_VALUES)
+    if (hold === undefined) return gauge?.release()
+    const shown = (this.#shown = { hold, gauge: gauge!, values: [] })
+    const isWhole = this.#fill(shown)
+    if (this.#shown !== shown) return
+    if (!isWhole) hold.ring.seal()
+    gauge!.lend(hold.seats.address, core.platform.thread, 0)
+  }
+  /** Returns true if the preview has all values that a receiver could get now. */
+  #fill(shown: Shown): boolean {
+    const { core, buffer, senders } = this.#home
+    const { hold, values } = shown
+    const { entries, rings } = core.channels
+    const scratch = rings!.outgoing
+    let sender = buffer.count === 0 ? senders.first : undefined
+    try {
+      for (let bytes = 0; sender !== undefined || values.length < buffer.count; sender = sender?.next) {
+        const value = sender === undefined ? buffer.at(values.length) : sender.value
+        const isSelect = sender !== undefined && (sender.claimAt >= 0 || sender.local !== undefined)
+        if (bytes >= MAX_BYTES || sender?.needsHold || isDetached(value) || (isSelect && values.length > 0))
+          return false
+        sender?.local?.publish()
+        scratch.encode(core, packable(value))
+        // A user's codec may have used the channel.
+        if (this.#shown !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
+          entries.undo()
+          return false
+        }
+        values.push({ sender, pins: entries.take() })
+        bytes += scratch.end - scratch.start
+        if (!isSelect) continue
+        hold.seats.setClaim(sender!.claimAt, sender!.claimWord)
+        return sender!.next === undefined
+      }
+      return true
+    } catch {
+      return false // A receiver on this thread may not need the codec that has failed.
+    } finally {
+      scratch.clear()
+    }
+  }
+
+  #end({ hold, gauge, values }: Shown): void {
+    const home = this.#home
+    const { entries, rings } = home.core.channels
+    this.#shown = undefined
+    gauge.unlist()
+    gauge.release()
+    const taken = values.splice(0, values.length - hold.ring.abandon())
+    rings!.retire(hold)
+    if (taken[0]?.sender === undefined) home.removeFirst(taken.length)
+    for (const { sender } of taken) {
+      if (sender === undefined) home.ringControl?.onValueTaken()
+      if (sender?.queue !== home.senders) continue
+      home.senders.remove(sender)
+      sender.accepted()
+    }
+    // To unpin may release this very channel, which must not happen in the middle of its operation.
+    for (const key of values.flatMap(({ pins }) => pins)) void Promise.resolve().then(() => entries.unpin(key))
+    if (taken.length > 0) home.settle()
+  }
+}
+
+/** Takes the next value of a remote home's preview, or returns NOTHING. Throws if the next value is not in the preview. */
+export function takePreviewed(chan: Chan): HeldValue {
+  const { core, proxy } = chan
+  const { claims, channels, platform } = core
+  const entry = previewOf(proxy!.key)
+  const gauge = Gauge.find(platform.gauges, entry.key)
+  // An earlier receive of this thread is on its way, and must get the next value.
+  if (gauge === undefined || chan.countRemoteWaits(false) > 0) return NOTHING
+  const rings = channels.ensureRings()
+  const outcome = rings.withListed(entry, gauge, ({ ring, seats }) => {
+    const { claim } = seats
+    const holds = claim !== undefined && ring.received === 0
+    if (holds && claims.hold(...claim) !== 'won') return 'blocked'
+    const outcome = ring.pop(rings.incoming, 0)
+    if (holds && outcome === 'ok') claims.chooseHeld(...claim)
+    else if (holds) claims.release(...claim)
+    // The home's end of a preview seals it too, but unlists it first.
+    return outcome === 'sealed' && gauge.ringOf(entry.key) !== seats.address ? 'blocked' : outcome
+  })
+  if (outcome !== 'ok' && outcome !== 'sealed') return NOTHING
+  proxy!.reportTry()
+  if (outcome === 'sealed') throw unreachableError(chan.id, 'thread')
+  return rings.incoming.borrow(core)
+}

@@ -1,0 +1,111 @@
+// `tryReceive` on a channel that has no ring, and whose home is on another thread. SEEDS sets the number of runs of the search.
+import { after, type Channel, type ChannelOptions, select, trySelect } from '@troupe/actors'
+import { describe, expect, test } from 'vitest'
+import { Random } from '../../src/testing/simulation/random.ts'
+import type { Cores } from './cores.ts'
+import { block, LARGE, onRings, takenBytes, upTo } from './ring-cores.ts'
+
+const SEEDS = Number(process.env['SEEDS'] ?? 30)
+
+function endsOf<T>(cores: Cores, options: ChannelOptions): Channel<T>[] {
+  const home = cores.channel<T>(0, options)
+  return [home, cores.give(home, 1), cores.give(home, 2)]
+}
+
+describe.each([0, 1])('the first tries find the values of thread %i, although the home is blocked', from => {
+  test.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('with the options %o', options =>
+    onRings(async cores => {
+      const ends = endsOf<object>(cores, options)
+      const sends = upTo(3).map(n => ends[from]!.send({ n }))
+      await cores.sim.sleep(20)
+      const release = block(cores, 0)
+      expect(trySelect({ it: ends[2]!.receiving() })?.value).toEqual({ n: 0 })
+      expect(upTo(3).map(() => ends[2]!.tryReceive()?.value)).toEqual([{ n: 1 }, { n: 2 }, undefined])
+      release()
+      await Promise.all(sends)
+      ends[from]!.close()
+      expect(await Array.fromAsync(ends[0]!)).toEqual([])
+    }),
+  )
+
+  test('if the sender is a select, whose timeout then cannot win', () =>
+    onRings(async cores => {
+      const ends = endsOf<number>(cores, {})
+      const sent = select({ it: ends[from]!.sending(7), late: after(30) })
+      await cores.sim.sleep(20)
+      const release = block(cores, 0)
+      expect(upTo(2).map(() => ends[2]!.tryReceive()?.value)).toEqual([7, undefined])
+      await cores.sim.sleep(20)
+      release()
+      expect(await sent).toEqual({ case: 'it' })
+    }))
+})
+
+test('a channel end that a try has taken from a waiting sender works', () =>
+  onRings(async cores => {
+    const [home, , poller] = endsOf<Channel<number>>(cores, {})
+    const replies = cores.channel<number>(0)
+    void home!.send(replies)
+    await cores.sim.sleep(20)
+    void poller!.tryReceive()!.value!.send(7)
+    expect(await replies.receive()).toEqual({ value: 7 })
+  }))
+
+test('a try throws if it cannot reach the next value, which stays in the channel', () =>
+  onRings(async cores => {
+    const [home, , poller] = endsOf<string>(cores, { capacity: 4 })
+    for (const value of ['small', LARGE]) await home!.send(value)
+    await cores.sim.sleep(20)
+    expect(poller!.tryReceive()).toEqual({ value: 'small' })
+    expect(() => poller!.tryReceive()).toThrow(/cannot reach the next value, which is on another thread/)
+    expect((await poller!.receive()).value).toBe(LARGE)
+  }))
+
+test('the memory of previews stays flat', () =>
+  onRings(async cores => {
+    const [home] = endsOf<string>(cores, { capacity: 4, overflow: 'dropOldest' })
+    const sizes: number[] = []
+    for (const _ of upTo(200)) {
+      await home!.send('x'.repeat(500)).then(() => cores.sim.sleep(10))
+      sizes.push(takenBytes(cores))
+    }
+    expect(sizes.at(-1)).toBe(sizes[20])
+  }))
+
+test.each(upTo(SEEDS))('tries beside receives and selects get each value once and in order: seed %i', seed =>
+  onRings(
+    async cores => {
+      const random = new Random(seed)
+      const ends = endsOf<[from: number, n: number]>(cores, seed % 3 ? {} : { capacity: 200, overflow: 'dropOldest' })
+      const pause = (): Promise<void> => cores.sim.sleep(random.below(3) * random.below(12))
+      const send = async (from: number): Promise<void> => {
+        const end = ends[random.below(3)]!
+        for (let n = 0; n < 30; n++, await pause())
+          if (random.below(3) > 0) await end.send([from, n])
+          else while ((await select({ it: end.sending([from, n]), late: after(1 + random.below(15)) })).case !== 'it');
+      }
+      const receive = async (end: (typeof ends)[0]): Promise<number[][]> => {
+        for (const values: number[][] = []; ; await pause().then(pause)) {
+          const got = await (async () => (random.below(4) > 0 ? end.tryReceive() : end.receive()))().catch(
+            (error: Error) => {
+              expect(error.message).toContain('cannot reach')
+              return undefined
+            },
+          )
+          if (got?.done === true) return values
+          if (got !== undefined) values.push(got.value)
+        }
+      }
+      const lists = Promise.all(ends.map(receive))
+      await Promise.all(upTo(3).map(send))
+      await cores.sim.sleep(50)
+      ends[random.below(3)]!.close()
+      for (const from of upTo(3)) {
+        const shares = (await lists).map(values => values.filter(value => value[0] === from).map(value => value[1]!))
+        expect(shares.flat().toSorted((a, b) => a - b)).toEqual(upTo(30))
+        for (const share of shares) expect(share).toEqual(share.toSorted((a, b) => a - b))
+      }
+    },
+    { seed, latency: 1 + (seed % 3) },
+  ),
+)
