@@ -564,6 +564,8 @@ const testing: Entry = {
         'assertDeterministic',
         'CallOf',
         'NotAlike',
+        'checkHost',
+        'HostCheckOptions',
         'Disturbances',
         'SimulationFailed',
         'NotSimulated',

@@ -1,0 +1,233 @@
+// `checkHost`: joins, drains, kills and restarts simulated nodes while each of them calls a host's actors.
+//
+// Invariants:
+// - The verdict rests on replies alone. Replicas and rolled-back turns run a handler again, which no caller can see.
+// - Each run of a call leaves an entry with a random mark, so two marks for one call prove two runs.
+// - Calls that overlap a kill, and those of a node that leaves, may fail, be lost or be reordered.
+import { behavior } from '../api/behavior.ts'
+import { checkOptions } from '../client/check-options.ts'
+import { InvalidCall, messageOf, type TroupeError } from '../core/errors.ts'
+import { moduleAt } from '../hosting/pool-member.ts'
+import { type SimulatedNodes, simulateNodes } from './simulation/nodes.ts'
+import { Random } from './simulation/random.ts'
+import type { Simulation } from './simulation/simulation.ts'
+
+/** The options of `checkHost`. */
+export interface HostCheckOptions {
+  /** With `false`, the host need not keep a sender's order. @default true */
+  readonly ordered?: boolean
+}
+
+const KEYS = ['ann', 'bob', 'cy', 'dee', 'eve', 'fay']
+/** How long a host may take to answer again after a change of the nodes, and how often it is asked meanwhile. */
+const [RECOVERY_MS, POLL_MS] = [60_000, 250]
+/** A sender's pauses start below this, and grow, so that a slow recovery does not take thousands of calls. */
+const [FIRST_PAUSE_MS, PAUSE_GROWTH] = [8, 1.06]
+/** The pause before each kill, in which a host can replace the copies that the last one has cost. */
+const REPAIR_MS = 5_000
+const MAX_STEPS = 20_000_000
+
+/** One run of a call: its number, and a random mark. */
+type Entry = readonly [call: number, mark: number]
+const defineRecorder = () =>
+  behavior(moduleAt(import.meta), {
+    name: 'host check',
+    state: (): Record<string, Entry[]> => ({}),
+    handlers: {
+      record(ctx, key: string, call: number): Entry {
+        const entry = [call, ctx.random()] as const
+        ;(ctx.state[key] ??= []).push(entry)
+        return entry
+      },
+      entries: (ctx, key: string): Entry[] => ctx.state[key] ?? [],
+    },
+  })
+type RecorderBehavior = ReturnType<typeof defineRecorder>
+/** Defined by the first check, so that importing this entry adds no behavior to a program. */
+let recorder: RecorderBehavior | undefined
+
+interface Recorder {
+  readonly tell: { record(key: string, call: number): void }
+  readonly ask: { record(key: string, call: number): Promise<Entry>; entries(key: string): Promise<Entry[]> }
+}
+type Open = (system: Simulation, behavior: RecorderBehavior) => Promise<unknown>
+
+/** The program of a node, from its start to its end. */
+interface Sender {
+  readonly node: string
+  readonly system: Simulation
+  readonly at: (key: string) => Recorder
+}
+interface Call {
+  readonly sender: Sender
+  readonly key: string
+  readonly kind: 'ask' | 'tell'
+  readonly step: string
+  /** False for a call that a kill, or the leave of its own node, may cost. */
+  isSafe: boolean
+  error?: Partial<TroupeError>
+  mark?: number
+}
+
+/**
+ * Checks a host on simulated nodes: `await checkHost(1, (system, behavior) => system.spawn(myHost(behavior)))`. `open`
+ * runs on each node that starts, and resolves with a ref or a group's handle. The host must recover from each change of
+ * the nodes, keep a sender's order, fail and lose no call in a join or a leave, run none twice, and run none that fails
+ * with `ran: 'no'`. Rejects with SimulationFailed, which names the seed, the call and the changes so far.
+ */
+export async function checkHost(seed: number, open: Open, options: HostCheckOptions = {}): Promise<void> {
+  checkOptions('checkHost', options, { ordered: 'boolean' })
+  if (!Number.isSafeInteger(seed) || typeof open !== 'function')
+    throw new InvalidCall('checkHost: pass a whole number as the seed, and a function that spawns the host')
+  await simulateNodes(seed, cluster => new HostCheck(seed, cluster, open, options).run(), { steps: MAX_STEPS })
+}
+
+class HostCheck {
+  readonly #seed: number
+  readonly #cluster: SimulatedNodes
+  readonly #open: Open
+  readonly #isOrdered: boolean
+  readonly #random: Random
+  readonly #senders = new Map<string, Sender>()
+  /** All calls, by their numbers. */
+  readonly #calls: Call[] = []
+  readonly #steps: string[] = []
+  /** The calls from this number on were sent after the last kill, so their entries must still be there. */
+  #keptFrom = 0
+
+  constructor(seed: number, cluster: SimulatedNodes, open: Open, { ordered = true }: HostCheckOptions) {
+    this.#seed = seed
+    this.#cluster = cluster
+    this.#open = open
+    this.#isOrdered = ordered
+    this.#random = new Random(seed)
+  }
+
+  /** Each node leaves once and is killed once, so no actor of the host escapes either. */
+  async run(): Promise<void> {
+    const cluster = this.#cluster
+    for (const node of cluster.names) await this.#start(node)
+    await this.#step('d joins', () => this.#join('d'))
+    for (const isKill of this.#shuffled([false, true])) {
+      for (const node of this.#shuffled(cluster.names)) {
+        const end = async (): Promise<unknown> => {
+          const sender = this.#senders.get(node)
+          this.#senders.delete(node)
+          for (const call of this.#calls)
+            if (call.sender === sender && call.step === this.#steps.at(-1)) call.isSafe = false
+          return isKill ? cluster.kill(node) : await cluster.leave(node)
+        }
+        if (isKill) await cluster.system(node).sleep(REPAIR_MS)
+        await this.#step(`${node} ${isKill ? 'is killed' : 'leaves'}`, end, isKill)
+        await this.#step(`${node} restarts after its ${isKill ? 'kill' : 'leave'}`, () => this.#join(node))
+      }
+    }
+  }
+  #shuffled<T>(items: readonly T[]): T[] {
+    const rest = [...items]
+    return items.map(() => rest.splice(this.#random.below(rest.length), 1)[0]!)
+  }
+  async #join(node: string): Promise<void> {
+    await this.#cluster.join(node)
+    await this.#start(node)
+  }
+  async #start(node: string): Promise<void> {
+    const system = this.#cluster.system(node)
+    const handle = (await this.#open(system, (recorder ??= defineRecorder())).catch((error: unknown) =>
+      this.#fail(`could not be spawned on node ${node}: ${messageOf(error)}`),
+    )) as Recorder & Partial<Pick<Sender, 'at'>>
+    if ((handle?.at ?? handle?.ask) === undefined)
+      throw new InvalidCall("checkHost: the function must resolve with a ref, or with a group's handle")
+    this.#senders.set(node, { node, system, at: key => (handle.ask === undefined ? handle.at!(key) : handle) })
+  }
+
+  /** Makes a change while all nodes send, waits until all get answers again, and checks what the actors have recorded. */
+  async #step(step: string, change: () => Promise<unknown>, isKill = false): Promise<void> {
+    this.#steps.push(step)
+    const [first, senders] = [this.#calls.length, [...this.#senders.values()]]
+    const replies = new Map<Call, Promise<unknown>>()
+    let isOver = false
+    const send = async (sender: Sender): Promise<void> => {
+      for (let pause = FIRST_PAUSE_MS; !isOver && this.#senders.get(sender.node) === sender; pause *= PAUSE_GROWTH) {
+        const key = KEYS[this.#random.below(KEYS.length)]!
+        for (let burst = 1 + this.#random.below(2); burst > 0; burst--) this.#send(sender, key, !isKill, replies)
+        await sender.system.sleep(this.#random.unit() * Math.min(pause, POLL_MS))
+      }
+    }
+    for (const sender of senders) send(sender).catch(() => {}) // its node has ended
+    await senders[0]!.system.sleep(this.#random.unit() * 4 * FIRST_PAUSE_MS)
+    await change()
+    await this.#readAll()
+    isOver = true
+    const isRunning = ({ sender }: Call): boolean => this.#senders.get(sender.node) === sender
+    await Promise.all([...replies].flatMap(([call, reply]) => (isRunning(call) ? [reply] : [])))
+    if (isKill) this.#keptFrom = this.#calls.length
+    // A host that keeps no order may answer before it has the sender's earlier calls.
+    if (!this.#isOrdered) await [...this.#senders.values()][0]!.system.sleep(8 * POLL_MS)
+    for (const [sender, key, entries] of await this.#readAll()) this.#checkEntries(sender, key, entries)
+    for (const [number, { isSafe, error }] of this.#calls.entries())
+      if (number >= first && isSafe && error !== undefined)
+        this.#fail(`fails a call although no node was lost: ${this.#describe(number)} failed with ${messageOf(error)}`)
+  }
+  #send(sender: Sender, key: string, isSafe: boolean, replies: Map<Call, Promise<unknown>>): void {
+    const kind = this.#random.below(2) === 0 ? 'ask' : 'tell'
+    const call: Call = { sender, key, kind, step: this.#steps.at(-1)!, isSafe }
+    const number = this.#calls.push(call) - 1
+    const send = async (): Promise<void> => {
+      if (kind === 'tell') return sender.at(key).tell.record(key, number)
+      const [, mark] = await sender.at(key).ask.record(key, number)
+      if ((call.mark ??= mark) !== mark) call.mark = NaN // equal to no entry's mark, so the next check reports it
+    }
+    replies.set(
+      call,
+      send().catch((error: TroupeError) => (call.error = error)),
+    )
+  }
+  /** Reads each key from each node, and repeats what fails. */
+  async #readAll(): Promise<(readonly [Sender, string, Entry[]])[]> {
+    const read = async (sender: Sender, key: string): Promise<readonly [Sender, string, Entry[]]> => {
+      const { system, node } = sender
+      for (const until = system.now() + RECOVERY_MS; ; await system.sleep(POLL_MS)) {
+        try {
+          return [sender, key, await sender.at(key).ask.entries(key)]
+        } catch (error) {
+          if (system.now() < until) continue
+          this.#fail(
+            `does not recover: after ${RECOVERY_MS / 1_000} s, an ask from node ${node} to '${key}' still fails with ${messageOf(error)}`,
+          )
+        }
+      }
+    }
+    return await Promise.all([...this.#senders.values()].flatMap(sender => KEYS.map(key => read(sender, key))))
+  }
+
+  #checkEntries(reader: Sender, key: string, entries: readonly Entry[]): void {
+    const latest = new Map<Sender, number>()
+    for (const [number, mark] of entries) {
+      const call = this.#calls[number]!
+      if ((call.mark ??= mark) !== mark) this.#fail(`runs a call twice: ${this.#describe(number)}`)
+      if (call.error?.ran === 'no')
+        this.#fail(`says ran: 'no' of a call that ran: ${this.#describe(number)} failed with ${messageOf(call.error)}`)
+      if (!call.isSafe) continue
+      const before = latest.get(call.sender) ?? -1
+      if (this.#isOrdered && before > number)
+        this.#fail(`breaks a sender's order: ${this.#describe(before)} ran before ${this.#describe(number)}`)
+      latest.set(call.sender, number)
+    }
+    const present = new Set(entries.map(([number]) => number))
+    for (const [number, call] of this.#calls.entries()) {
+      if (number < this.#keptFrom || call.sender !== reader || call.key !== key) continue
+      if (present.has(number) || call.error !== undefined) continue
+      const lost = call.mark === undefined ? 'a call' : "an actor's state"
+      this.#fail(`loses ${lost} although no node was lost: the actor has no record of ${this.#describe(number)}`)
+    }
+  }
+  #describe(number: number): string {
+    const { kind, sender, key, step } = this.#calls[number]!
+    return `${kind} ${number} (from node ${sender.node} to '${key}', as ${step})`
+  }
+  #fail(what: string): never {
+    const steps = ['a, b and c start', ...this.#steps].join(', ')
+    throw new Error(`the host ${what}\nSo far: ${steps}.\nRepeat this run with checkHost(${this.#seed}, …).`)
+  }
+}
