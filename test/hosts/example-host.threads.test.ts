@@ -6,21 +6,27 @@ import { anyone, door, gateway } from '@troupe/actors/http'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
-import { perKey } from '../fixtures/per-key.ts'
+import { perKey } from '../fixtures/example-host.ts'
+import { perKey as perKeyByHand } from '../fixtures/per-key.ts'
 import { tally } from '../fixtures/tally.ts'
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
 
-test('the example shows the whole host, which has under 150 lines and imports public names only', () => {
-  const host = read('../fixtures/per-key.ts')
+test('the example shows the whole host, which has under 30 lines and imports public names only', () => {
+  const host = read('../fixtures/example-host.ts')
   expect(read('../../docs/examples/host.ts')).toContain(host)
-  expect(host.split('\n').length).toBeLessThan(150)
-  expect(new Set(host.match(/(?<=from ')[^']+/g))).toEqual(new Set(['@troupe/actors', '@troupe/actors/hosting']))
+  expect(host.split('\n').length).toBeLessThan(30)
+  expect(new Set(host.match(/(?<=from ')[^']+/g))).toEqual(
+    new Set(['@troupe/actors', '@troupe/actors/hosting', '@troupe/ring']),
+  )
 })
 
-test('it gets doors, idempotency keys and the dashboard', async () => {
+test.for([
+  ['the example', perKey],
+  ['a host written by hand', perKeyByHand],
+] as const)('%s gets doors, idempotency keys and the dashboard', async ([, host]) => {
   await using system = await createSystem({ threads: 2 })
-  const tallies = await system.spawn(perKey(tally, 'tallies'))
+  const tallies = await system.spawn(host(tally, 'tallies'))
   for (const _ of ['one gateway', 'another']) {
     const api = gateway(system, { tallies: door(tallies, { calls: ['add'], allow: anyone }) })
     const headers = { 'content-type': 'application/json', 'idempotency-key': 'k' }
@@ -36,9 +42,9 @@ test('it gets doors, idempotency keys and the dashboard', async () => {
     'tallies/ann',
     'tallies/bob',
   ])
-  expect((await inspector.view('shards')).groups).toMatchObject([
-    { group: 'tallies', behavior: 'tally', shards: [{ keys: 2 }] },
-  ])
+  const { groups } = await inspector.view('shards')
+  expect(groups).toMatchObject([{ group: 'tallies', behavior: 'tally' }])
+  expect(groups[0]!.shards.reduce((sum, { keys }) => sum + (keys ?? 0), 0)).toBe(2)
   await inspector.act('call', { target: { group: 'tallies', key: 'eve' }, handler: 'add', args: [] })
   expect(await tallies.at('eve').ask.add()).toBe(2)
 

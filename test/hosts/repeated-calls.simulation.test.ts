@@ -9,7 +9,7 @@ import { available, sharded, singleton } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { describe, expect, test } from 'vitest'
 import * as z from 'zod'
-import { perKey } from '../fixtures/per-key.ts'
+import { perKey } from '../fixtures/example-host.ts'
 
 const DAY_MS = 86_400_000
 const user = identity<string>('user')

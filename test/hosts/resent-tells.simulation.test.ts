@@ -43,7 +43,7 @@ const HOSTS: Record<string, (system: System) => Promise<Sink[]>> = {
   'sharded(persistent)': async system => keysOf(await system.spawn(sharded(persistent(sink), { shards: 6 }))),
   'sharded(replicated)': async system => keysOf(await system.spawn(sharded(replicated(sink, inMemory), { shards: 6 }))),
   available: async system => [await system.spawn(available(mergingSink, inMemory))],
-  "the manual's host": async system => keysOf(await system.spawn(perKey(sink, 'sinks'))),
+  'a host written by hand': async system => keysOf(await system.spawn(perKey(sink, 'sinks'))),
 }
 
 test.for(Object.entries(HOSTS))("%s handles each tell once, although the leader's node is killed", ([, open]) =>

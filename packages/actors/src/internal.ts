@@ -53,6 +53,7 @@ export {
   MAX_BATCH_KEYS,
 } from './hosting/keys/key-moves.ts'
 export {
+  holdMessage,
   isEnding,
   type LastingScope,
   lastingScope,
@@ -123,5 +124,6 @@ export {
   unpipe,
 } from './hosting/routing/routing.ts'
 export { targetOf } from './hosting/routing/targets.ts'
+export { turnAway } from './hosting/routing/turn-away.ts'
 export { copyValue, isEqualValue } from './hosting/values.ts'
 export { needsSingletonLock, singletonStanding } from './hosting/singleton-standing.ts'

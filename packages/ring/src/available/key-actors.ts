@@ -4,10 +4,11 @@
 // - A key has one actor at a time. While it stops, messages for the key are held in order, and go to the next actor.
 // - The state belongs to the replica, so it survives the actor.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { holdMessage, keyed, slotOf } from '@troupe/actors/hosting'
+import { keyed, slotOf } from '@troupe/actors/hosting'
 import {
   admitFollowers,
   adoptTimers,
+  holdMessage,
   clock,
   type FollowerWire,
   followersToShare,

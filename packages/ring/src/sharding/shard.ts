@@ -32,13 +32,12 @@ import {
   sites,
   slotOf,
   tellOnce,
-  turnAway,
 } from '@troupe/actors/hosting'
 import { carriedKeys, chooseDrainTarget, closing, FLUSH, handOver, isEnding, isWorking } from '@troupe/actors/internal'
 import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from '@troupe/actors/internal'
 import { singletonStanding, sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
 import { ACTOR_ENDS, type FetchOutcome, RETURNED } from '@troupe/actors/internal'
-import { needsSingletonLock } from '@troupe/actors/internal'
+import { needsSingletonLock, turnAway } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'

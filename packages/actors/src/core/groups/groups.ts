@@ -41,6 +41,8 @@ export class Group implements KeyedGroup {
   readonly #mayBeKey: boolean
   #proxy: Address | undefined = undefined
   #routers: readonly (GroupRouter | undefined)[] = []
+  /** Gives a key's index in `#routers`. */
+  #slotOf: typeof slotOf = slotOf
   /**
    * By actor id: those of `#routers` that have ended or were last seen on a lost node, with their last epoch. Without
    * this, their messages would go to their origin, which may know nothing of the group and would drop them.
@@ -66,7 +68,7 @@ export class Group implements KeyedGroup {
    */
   firstHop(key: string): Address {
     const { length } = this.#routers
-    const router = length === 0 ? undefined : this.#routers[slotOf(key, length)]
+    const router = length === 0 ? undefined : this.#routers[this.#slotOf(key, length)]
     if (router === undefined) return this.proxy
     if (router instanceof Group) return router.firstHop(key)
     if (router.cell !== undefined) return router
@@ -133,10 +135,11 @@ export class Group implements KeyedGroup {
    * Installs the routers that the proxy `by` publishes, so that senders can bypass it. Returns false if `by` is no
    * longer this group's proxy, or still has messages queued, which would be overtaken.
    */
-  route(by: Cell, routers: readonly (GroupRouter | undefined)[]): boolean {
+  route(by: Cell, routers: readonly (GroupRouter | undefined)[], slotOfKey: typeof slotOf = slotOf): boolean {
     if (by.address !== this.#proxy || by.mailbox?.count || by.extra?.interleavedQueue?.count) return false
     const before = this.#routers
     this.#routers = routers
+    this.#slotOf = slotOfKey
     for (const [slot, router] of routers.entries()) {
       if (router !== undefined && router !== before[slot] && !(router instanceof Group))
         this.core.groups.serves(router, this)

@@ -1,0 +1,170 @@
+// A router of a `keyedHost` group. It spawns a key's actor as its child, and forwards the key's messages to it.
+//
+// Invariants:
+// - A key has at most one actor at a time. While that ends, its messages are parked in order for the next one.
+// - The state is plain data. The router moves as a shard does: it carries its quiet keys, and fetches the others.
+import type { AnyBehavior, Context } from '../../api/behavior.ts'
+import type { Ref } from '../../api/ref.ts'
+import { readCall, writeCall } from '../../core/actors/call.ts'
+import { ACTOR_ENDS, FLUSH, RETURNED } from '../../core/behaviors/built-in.ts'
+import { SystemClosed } from '../../core/errors.ts'
+import { declareTraits } from '../declare-traits.ts'
+import { composed, keyed, openStoreFor, persistentName, rulesOf } from '../hosted.ts'
+import { carriedKeys, fetchKeys, isCarried, MAX_BATCH_KEYS } from '../keys/key-moves.ts'
+import { keyGate } from '../overload/key-gate.ts'
+import { retry } from '../retry.ts'
+import { handOver } from '../routing/hand-over.ts'
+import { isGone, registerRouter, stopOrphans } from '../routing/routing.ts'
+import { turnAway } from '../routing/turn-away.ts'
+import { type GroupSettings, type HostParts, localProxy, refuseCall } from './definition.ts'
+import { isRepeat, type KeyedCalls, noteOutcome, runOnce } from './keyed-calls.ts'
+
+/** The pause before the router again fetches the actors that have not followed it. */
+const FETCH_DELAY_MS = 1_000
+/** A forwarded ask is limited only by its own deadline. */
+const INTERLEAVED = { interleave: true, deadline: Infinity }
+
+type Actor = Ref<Record<string, (...args: unknown[]) => unknown>>
+interface State extends KeyedCalls {
+  readonly index: number
+  readonly actors: Map<string, Actor>
+  /** The keys whose actors are stopping. */
+  readonly ending: Set<string>
+}
+type Ctx = Context<State>
+
+export function defineRouter(meta: ImportMeta, parts: HostParts): HostParts['router'] {
+  const name = `${parts.definition.name} router`
+  const router = composed<GroupSettings, AnyBehavior>(meta, name, (inner, settings) => ({
+    state: (index: number): State => ({ index, actors: new Map(), ending: new Set(), calls: new Map() }),
+    // A carried actor gets a new ref, which `started` fills in.
+    snapshot: (state: State) => ({ ...state, actors: new Map([...state.actors].filter(([, one]) => !isCarried(one))) }),
+    restore: (state: State) => state,
+    upgrade: (_from: number, state: State) => state,
+    started: (ctx: Ctx, why: string) => start(ctx, parts, inner, settings, why),
+    handlers: {
+      route: (ctx: Ctx, key: string, method: string, ...args: unknown[]) =>
+        route(ctx, parts, inner, settings, key, method, args),
+      stopKey: (ctx: Ctx, key: string, drain: boolean) => stopKey(ctx, settings, key, drain),
+      ended(ctx: Ctx, key: string): void {
+        ctx.state.actors.delete(key)
+        ctx.state.ending.delete(key)
+        // What is released last comes first.
+        for (const parked of [key, returnedOf(key)]) keyGate(ctx, settings.group).release(parked)
+      },
+      settled: noteOutcome,
+    },
+    options: { route: INTERLEAVED, stopKey: INTERLEAVED, ended: INTERLEAVED, settled: INTERLEAVED },
+    supervision: { onFault: 'resume' }, // a restart would forget the actors
+  }))
+  declareTraits<State, GroupSettings>(router, {
+    label: 'router',
+    router: true,
+    internal: true,
+    savedKeys: () => undefined, // marks it as a shard, whose keys move with it
+    holdKey,
+    inspection: {
+      copies: ({ state: { index, actors }, options: { group, behavior, routers } }) => ({
+        ...{ group, behavior, shardCount: routers.length },
+        shards: [{ shard: index, keys: actors.size }],
+      }),
+      keyRef: async (one, key) => keyed(one.by, await one.inner(), parts.proxy, one.options.group).at(key),
+    },
+  })
+  return router
+}
+
+async function start(
+  ctx: Ctx,
+  parts: HostParts,
+  inner: AnyBehavior,
+  settings: GroupSettings,
+  why: string,
+): Promise<void> {
+  const { state, signal } = ctx
+  const { group } = settings
+  for (const [key, child] of carriedKeys(ctx)) adopt(ctx, key, child)
+  ctx.elapsed() // starts the clock, which says for how long the router has known all idempotency keys
+  registerRouter(ctx, keyed(ctx, inner, parts.proxy, group))
+  localProxy(ctx, parts, group).tell.open(settings)
+  keyGate(ctx, group, persistentName(inner) === undefined ? 'memory' : 'stored').putBackAll()
+  await openStoreFor(ctx, inner, group)
+  // A router that has lost its records stops its former actors on other threads, so that no key gets two.
+  if (why === 'revived' || why === 'restarted') await stopOrphans(ctx, [ctx.self])
+  if (why !== 'moved') return
+  const fetchAll = async (): Promise<boolean> => {
+    const actors = [...state.actors].flatMap(([key, actor]) => (state.ending.has(key) ? [] : [actor]))
+    let isDone = true
+    while (actors.length > 0) if ((await fetchKeys(ctx, actors.splice(-MAX_BATCH_KEYS))) !== 'done') isDone = false
+    return isDone
+  }
+  retry({ every: FETCH_DELAY_MS, signal }, fetchAll).catch(() => {}) // the router has moved again, or has ended
+}
+function adopt(ctx: Ctx, key: string, actor: Actor): void {
+  ctx.state.actors.set(key, actor)
+  ctx.watch(actor, 'ended', key)
+}
+
+function route(
+  ctx: Ctx,
+  { definition, proxy }: HostParts,
+  inner: AnyBehavior,
+  { group, options }: GroupSettings,
+  key: string,
+  method: string,
+  args: unknown[],
+): unknown {
+  const { actors, ending } = ctx.state
+  const gate = keyGate(ctx, group)
+  if (method === FLUSH) return args[0] === ACTOR_ENDS ? confirmEnd(ctx, key, args[1] as string) : undefined
+  if (method === RETURNED) {
+    if (actors.get(key)?.id === args[0]) return gate.hold(ctx, returnedOf(key))
+    ;[, method, ...args] = args as [string, string, ...unknown[]]
+  }
+  if (gate.trySpill(ctx, key)) return undefined
+  // The actor may have stayed behind on a node that is now lost.
+  if (actors.has(key) && isGone(ctx, actors.get(key)!)) ending.add(key)
+  if (ending.has(key)) return gate.hold(ctx, key)
+  if (!actors.has(key) && gate.parks(ctx, key)) return undefined
+  const call = definition.admit !== undefined || definition.idempotencyKeys ? readCall(method, args) : undefined
+  try {
+    // A repeat is not turned away, as its caller would conclude that the first call has not run.
+    if (call?.handler.startsWith('~') === false && !isRepeat(ctx.state, `${group}/${key}`, call))
+      definition.admit?.(key, call, actors, options)
+    if (!actors.has(key)) {
+      const as = keyed(ctx, inner, proxy, group).at(key)
+      adopt(ctx, key, ctx.spawn(inner, options.init, { as, pinned: true }) as Actor)
+    }
+  } catch (error) {
+    return error instanceof SystemClosed ? turnAway(ctx) : refuseCall(ctx, `${group}/${key}`, method, args, error)
+  }
+  const actor = actors.get(key)!
+  // A persistent actor keeps its own receipts.
+  if (call?.key === undefined || persistentName(inner) !== undefined) return handOver(ctx, actor, method, args)
+  if (rulesOf(inner, call.handler)?.readonly !== true) return runOnce(ctx, `${group}/${key}`, actor, call, call.key)
+  return ctx.forward(actor, ...writeCall({ ...call, key: undefined })) // a read is never replayed
+}
+
+/** The message is parked until the actor has ended. Its second turn finds no actor, and replies. */
+function stopKey(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean): void {
+  const [actor, gate] = [ctx.state.actors.get(key), keyGate(ctx, group)]
+  if (gate.trySpill(ctx, key)) return
+  if (actor === undefined) return void (gate.has(key) && gate.parks(ctx, key))
+  if (holdKey(ctx.state, key, actor.id)) actor.stop({ drain }).catch(() => {}) // the watch reports the end
+  gate.hold(ctx, key)
+}
+/** Parks the key's later messages. Returns false if its actor is another one, or was known to end. */
+function holdKey({ actors, ending }: State, key: string, id: string): boolean {
+  if (actors.get(key)?.id !== id || ending.has(key)) return false
+  ending.add(key)
+  return true
+}
+/** Handles `ACTOR_ENDS`. The stop tells the actor that it has all the messages that it will get. */
+function confirmEnd({ state }: Ctx, key: string, id: string): boolean {
+  holdKey(state, key, id)
+  const actor = state.actors.get(key)
+  if (actor?.id === id) actor.stop().catch(() => {})
+  return actor?.id === id
+}
+/** The name under which the gate parks a key's `RETURNED` messages, apart from its later ones. */
+const returnedOf = (key: string): string => `${key}\0returned`
