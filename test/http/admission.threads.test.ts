@@ -223,7 +223,7 @@ test.each([
 
 test.each(['pool', 'singleton', 'available everywhere'])('enter refuses the next read after a ban: %s', async host => {
   const spawned = (await system.spawn(HOSTS[host] as typeof banning)) as Room | Keyed<typeof banning>
-  const ref = 'at' in spawned ? spawned.at('a') : spawned
+  const ref = 'ask' in spawned ? spawned : spawned.at('a')
   const { members } = client(gateway(system, doorsTo(ref), { identify: () => user('bob') }))
   // the second read of an available actor has a session token
   for (const _ of [1, 2]) expect(await members.ask.secret()).toMatchObject({ banned: [] })

@@ -189,6 +189,7 @@ describe.each(Object.entries(ways))('%s', (_, way) => {
 
   test('one caller makes only so many calls', async () => {
     const read = await way(await open({ identify: () => user('ann'), limits: { rate: 0.01 } }))
+    await read('/customers/a/name')
     expect(await read('/customers/a/name')).toEqual(refused(429))
   })
 

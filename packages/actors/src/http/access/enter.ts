@@ -53,7 +53,7 @@ export const isRefusalOfEnter = (error: unknown): boolean =>
  * Returns the check that a streamed reply awaits before each value. It rejects once `enter` has refused the caller. A
  * value waits only briefly for a busy actor, whose turn may be the stream's producer.
  */
-export function recheckOf(request: AuthorizedRequest): () => Promise<void> {
+export function recheckOf(request: AuthorizedRequest, session: string | undefined): () => Promise<void> {
   let dueAt = performance.now() + RECHECK_MS
   let isRefused = false
   const note = (error?: unknown): void => {
@@ -63,7 +63,7 @@ export function recheckOf(request: AuthorizedRequest): () => Promise<void> {
   return async () => {
     if (performance.now() >= dueAt) {
       dueAt = Infinity
-      const verdict = enter(request).then(() => note(), note)
+      const verdict = enter(request, { session }).then(() => note(), note)
       await within(RECHECK_MS, verdict)
     }
     if (isRefused) throw new Denied(403, 'forbidden', 'this is no longer for you', { ran: 'yes' })

@@ -11,7 +11,7 @@ import { type CallerTest, dismissed } from '../access/dismissals.ts'
 import { recheckOf } from '../access/enter.ts'
 import type { Limiter } from '../access/limits.ts'
 import type { Incoming } from '../incoming.ts'
-import { Denied } from '../problem.ts'
+import { Denied, SESSION_HEADER } from '../problem.ts'
 import { keyOf } from '../values.ts'
 import type { ReplyStream } from './streamed-reply.ts'
 
@@ -60,7 +60,7 @@ export class OpenReplies {
       throw error
     }
     this.#byTicket.set(ticket, { stream, who, scope: scopeOf(request), isResumable })
-    if (request.door.enter !== undefined) stream.beforeValue = recheckOf(request)
+    if (request.door.enter !== undefined) stream.beforeValue = recheckOf(request, incoming.header(SESSION_HEADER))
     if (incoming.isLocal !== true) stream.watchReader()
   }
 
