@@ -3,7 +3,7 @@ import { shared, thread } from '@troupe/actors'
 import { expect, onTestFinished, test } from 'vitest'
 import { createTestSystem } from '../../../../test/harness/system.ts'
 import { check, mixedValue, relay, SHARED_MARK } from './programs/bursts.ts'
-import { latestDisplay, showLatest } from './programs/latest.ts'
+import { latestDisplay, showLatest, tryOnce } from './programs/latest.ts'
 
 test('the values of trySend arrive while its sender blocks its thread', async () => {
   const system = await createTestSystem({ threads: 1 })
@@ -84,3 +84,17 @@ test('each unread value of a burst becomes a dead letter when the thread of its 
   Atomics.notify(gate, 0)
   await expect.poll(() => lost).toBe(100)
 })
+
+test.each([0, 100_000])(
+  "a new goroutine's first try finds a value that was sent before, with capacity %i",
+  async capacity => {
+    const system = await createTestSystem({ threads: 1 })
+    onTestFinished(() => system.close())
+    await system.go(tryOnce(system.channel<number>()), { on: thread(1) }).done
+    const numbers = system.channel<number>({ capacity })
+    for (let n = 0; n < Math.max(1, capacity); n++) void numbers.send(n)
+    const task = system.go(tryOnce(numbers), { on: thread(1) })
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100)
+    expect(await task.done).toBe(0)
+  },
+)

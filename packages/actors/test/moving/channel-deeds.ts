@@ -48,8 +48,13 @@ function trySend(ctx: Any, { channel, end }: SenderEnd): void {
   if (end.trySend(value)) channels.sent(value)
 }
 function tryReceive({ channel, end }: ReceiverEnd): void {
-  const got = end.tryReceive()
-  if (got !== undefined && !got.done) run.audit.channels.received(channel, got.value)
+  try {
+    const got = end.tryReceive()
+    if (got !== undefined && !got.done) run.audit.channels.received(channel, got.value)
+  } catch (error) {
+    // A value that a try cannot reach stays in its channel.
+    if (!String(error).includes('a try cannot reach')) throw error
+  }
 }
 
 /** The same in a turn that waits for it, for a while. */

@@ -60,8 +60,8 @@ export class Preview {
 
   /** Shows the values ahead of the first try on an end that is being encoded. */
   showSoon(): void {
-    const { buffer, senders } = this.#home
-    if (buffer.count > 0 || senders.first !== undefined) void Promise.resolve().then(() => this.#show())
+    const { buffer, senders, core } = this.#home
+    if (buffer.count > 0 || senders.first !== undefined) core.channels.entries.copySoon(() => this.#show())
   }
   #show(): void {
     const { chan, core, buffer, senders, peers, preview, pauses } = this.#home

@@ -65,7 +65,7 @@ export class RingControl {
   start(): void {
     const { buffer, senders, receivers } = this.#home
     if (buffer.count === 0 && (senders.first ?? receivers.first) === undefined) this.tryOpen()
-    else void Promise.resolve().then(() => this.tryOpen())
+    else this.#home.core.channels.entries.copySoon(() => this.tryOpen())
   }
   /** Opens a ring soon, because another thread uses the channel. */
   request(): void {

@@ -31,3 +31,5 @@ export const latestDisplay = behavior(import.meta, {
     },
   },
 })
+
+export const tryOnce = goroutine(import.meta, 'tryOnce', async (_, from: Receiver<number>) => from.tryReceive()?.value)
