@@ -94,12 +94,9 @@ function install(): void {
   if (replaceUuid(nodeCrypto())) updateNamedImports()
 }
 
-/**
- * The mocks of test runners may fail on a getter, so that of `Date` is removed after each reaction. Each change discards
- * the optimized code that uses `Date`, so it stays in production.
- */
+/** Removes the getter of `Date`, which slows each use of it, and on which the mocks of test runners may fail. */
 function endReaction(): void {
-  if (--reactions === 0 && process.env['NODE_ENV'] !== 'production') restoreDate?.()
+  if (--reactions === 0) restoreDate?.()
 }
 
 /** Returns true if it has wrapped the function, and false if that is wrapped already. */
