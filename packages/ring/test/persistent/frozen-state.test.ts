@@ -1,10 +1,14 @@
 // Only a writing turn can change the state of a persistent actor.
-import { behavior, type Context } from '@troupe/actors'
+import { behavior, codec, type Context } from '@troupe/actors'
 import { persistent, remind, transaction } from '@troupe/actors/persistent'
 import { simulate } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
 
+class Money {
+  cents = 0
+}
+codec(Money, { name: 'cents', pack: ({ cents }) => cents, unpack: (cents: number) => Object.assign(new Money(), { cents }) })
 const first = () => ({
   n: 0,
   list: [{ n: 0 }],
@@ -12,6 +16,7 @@ const first = () => ({
   set: new Set([1]),
   at: new Date(0),
   bytes: new Uint8Array(1),
+  money: new Money(),
 })
 type State = ReturnType<typeof first>
 type Ctx = Context<State, 'write'>
@@ -21,7 +26,7 @@ const definition = {
   handlers: {
     read: async (ctx: Ctx) => void (await code(ctx)),
     write: async (ctx: Ctx) => void (await code(ctx)),
-    all: (ctx: Ctx) => structuredClone(ctx.state),
+    all: (ctx: Ctx) => ctx.state,
   },
   options: { read: { readonly: true }, all: { readonly: true } },
 } as const
@@ -41,6 +46,7 @@ const CHANGES: Record<string, (state: State) => unknown> = {
   set: state => state.set.add(2),
   date: state => state.at.setFullYear(2000),
   bytes: state => state.bytes[0]!++,
+  money: state => state.money.cents++,
 }
 
 describe.for([plain, withSnapshot])('a $name state', kind => {
@@ -87,12 +93,33 @@ describe.for([plain, withSnapshot])('a $name state', kind => {
         code = () => sim.sleep(1_000)
         await ref.ask.write().catch(report)
         expect([name, await ref.ask.all()]).toEqual([name, first()])
-        // Bytes cannot be frozen, and these belong to a copy that nothing reads any more.
-        if (name !== 'bytes' || open === 'no turn') expect([name, reports]).toEqual([name, 1])
+        // Bytes, Dates and instances are not frozen, and these belong to a copy that nothing reads any more.
+        if (!['bytes', 'date', 'money'].includes(name) || open === 'no turn') expect([name, reports]).toEqual([name, 1])
       }
     }),
   )
 })
+
+test('a turn can change each part of a state without bytes and instances, and leaves the copies of earlier turns alone', () =>
+  simulate(1, async sim => {
+    const ref = (await sim.on('fault', () => {}).spawn(sharded(persistent(plain)))).at('a')
+    const { bytes: _, money: __, ...changes } = CHANGES
+    const parts = (): State => {
+      const { bytes: _bytes, money: _money, ...rest } = first()
+      return Object.assign(JSON.parse('{"__proto__":{"n":1}}') as State, rest)
+    }
+    const [constant, expected] = [parts(), parts()]
+    code = ctx => (ctx.state = constant)
+    await ref.ask.write()
+    for (const change of Object.values(changes).toReversed()) {
+      code = ctx => change(ctx.state)
+      await ref.ask.write()
+      change(expected)
+    }
+    expect([await ref.ask.all(), constant]).toEqual([expected, parts()])
+    code = ctx => ctx.state.at.setTime(1)
+    await expect(ref.ask.read()).rejects.toThrow("the readonly handler 'read'")
+  }))
 
 test('late code cannot assign the state or set a reminder in the turn of another call', () =>
   simulate(1, async sim => {

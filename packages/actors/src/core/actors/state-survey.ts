@@ -13,6 +13,8 @@ import { ActorRef } from './ref.ts'
 /** A property of a plain object, a position in an array, or `undefined` for a place in a Map or a Set. */
 type Step = string | number | undefined
 
+const lookUpGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, name: string) => unknown
+
 /** Returns the parts of a state that are copied as they are, at the paths that they have in it. */
 export function copiedParts(behavior: BehaviorValue, state: unknown): unknown {
   if (behavior.snapshot === undefined && behavior.restore === undefined) return state
@@ -67,11 +69,16 @@ export class StateSurvey {
     const children: unknown[] = []
     const symbol = Object.getOwnPropertySymbols(object)[0]
     if (symbol !== undefined) throw new NotSendable(`${this.pathOf(object)}[${String(symbol)}]`, 'a hidden property')
-    for (const key of Object.getOwnPropertyNames(object)) {
-      const property = Object.getOwnPropertyDescriptor(object, key)!
-      if (!property.enumerable) throw new NotSendable(this.pathOf(object) + formatKey(key), 'a hidden property')
-      if (property.writable === undefined) this.getters.push([object, key])
-      else if (typeof property.value === 'object') children.push(property.value)
+    const [names, keys] = [Object.getOwnPropertyNames(object), Object.keys(object)]
+    const hidden = names.length === keys.length ? undefined : names.find((name, at) => name !== keys[at])
+    if (hidden !== undefined) throw new NotSendable(this.pathOf(object) + formatKey(hidden), 'a hidden property')
+    for (const key of keys) {
+      // A descriptor takes twice as long as this lookup, so it is read only for a field that may be an accessor.
+      const isGetter = lookUpGetter.call(object, key) !== undefined
+      const value = isGetter ? undefined : object[key]
+      if (typeof value === 'object') children.push(value)
+      else if (value === undefined && !('value' in Object.getOwnPropertyDescriptor(object, key)!))
+        this.getters.push([object, key])
     }
     return children
   }

@@ -5,10 +5,11 @@
 //   turn reaches no later one.
 // - What cannot be frozen is compared after each readonly turn and before each other one. That is all of a state with
 //   `snapshot` or `restore`, which may hold live objects. A change is taken back, and is a fault.
+import { plainOf } from '../../core/behaviors/definition.ts'
 import { InvalidCall, TurnEnded } from '../../core/errors.ts'
-import { decode, encode } from '../../store/values.ts'
+import { decode } from '../../store/values.ts'
 import type { Activation } from '../activation.ts'
-import { freeze } from './freeze.ts'
+import { flatten, freeze, mutableCopy } from './freeze.ts'
 
 const LATE = 'was changed outside a turn; await all work inside the handler, or let it call ctx.self.tell'
 /** The messages with which a change of a frozen object fails. */
@@ -17,9 +18,10 @@ const FROZEN_OBJECT = /read ?only|not extensible|Cannot (?:delete|remove) /
 export class LateChanges {
   readonly #activation: Activation
   readonly #canFreeze: boolean
-  /** The latest state that was frozen, and the parts of it that are not, with their text. */
+  /** The latest state that `freeze` has had, the parts of it that are not frozen, and their flattened contents. */
   #frozen: unknown = undefined
-  #unfrozen: { readonly parts: object[]; readonly text: string | undefined } | undefined = undefined
+  #unfrozen: object[] = []
+  #contents: unknown[] | undefined = undefined
   /** Set until the end of a microtask in which other code has used `ctx.state` during a turn. */
   #lent: { readonly state: unknown } | undefined = undefined
 
@@ -32,16 +34,19 @@ export class LateChanges {
   /** Call it when no turn may change the state any more. */
   freeze(): void {
     const { cell, refs } = this.#activation
-    if (!this.#canFreeze || cell.state === this.#frozen) return
-    const parts: object[] = []
-    freeze((this.#frozen = cell.state), refs, parts)
-    this.#unfrozen = parts.length === 0 ? undefined : { parts, text: this.#textOf(parts) }
+    if (cell.state === this.#frozen) return
+    this.#frozen = cell.state
+    if (this.#canFreeze) freeze(cell.state, refs, (this.#unfrozen = []))
+    this.#contents = this.#flattened()
   }
   /** Gives a writing turn its state. */
   thaw(): void {
     const { cell, storedState } = this.#activation
     this.check()
-    if (this.#canFreeze && cell.state === this.#frozen) storedState.rollBack()
+    if (cell.state !== this.#frozen) return
+    if (!this.#canFreeze) this.#frozen = this.#contents = undefined
+    else if (this.#unfrozen.every(part => part.constructor === Date)) storedState.adopt(mutableCopy(cell.state))
+    else storedState.rollBack()
   }
 
   /** Returns `ctx.state` for code that may be outside its turn. While another turn is open, that is a frozen copy. */
@@ -97,10 +102,9 @@ export class LateChanges {
   #takeBack(): boolean {
     const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
-    const unfrozen = cell.state === this.#frozen ? this.#unfrozen : undefined
-    const hasChanged = this.#canFreeze
-      ? unfrozen !== undefined && this.#textOf(unfrozen.parts) !== unfrozen.text
-      : storedState.hasUnsavedChange() === true
+    const isFrozen = cell.state === this.#frozen
+    if (isFrozen ? this.#hasSameContents() : this.#canFreeze) return false
+    const hasChanged = storedState.hasUnsavedChange() === true
     if (hasChanged) storedState.rollBack()
     return hasChanged
   }
@@ -109,9 +113,19 @@ export class LateChanges {
     const text = this.#activation.storedState.currentText()
     return text !== before && text === this.#activation.storedState.currentText()
   }
-  #textOf(parts: object[]): string | undefined {
+  #hasSameContents(): boolean {
+    const before = this.#contents
+    if (before?.length === 0) return true
+    const now = this.#flattened()
+    return now !== undefined && now.length === before?.length && now.every((item, at) => Object.is(item, before[at]))
+  }
+  /** Returns undefined if the state cannot be stored. */
+  #flattened(): unknown[] | undefined {
+    const { behavior, cell, refs } = this.#activation
+    const list: unknown[] = []
     try {
-      return encode(parts, this.#activation.refs)
+      for (const part of this.#canFreeze ? this.#unfrozen : [plainOf(behavior, cell.state)]) flatten(part, refs, list)
+      return list
     } catch {
       return undefined
     }

@@ -112,7 +112,7 @@ export class StoredState {
     // What `upgrade` has removed counts as deleted.
     if (version < own) missing = missing.filter(path => valueAt(decode(stored, this.#refs), path) === undefined)
     if (missing.length > 0 || this.#schema !== undefined) return this.#migrate(missing, state.endsWith(TRACKED_SUFFIX))
-    if (version >= own) this.#adopt(plain)
+    if (version >= own) this.adopt(plain)
     if (version < own || this.#behavior.restore !== undefined) this.#unshare()
   }
   /** For a key at rest: returns its state at an earlier stage of `load`. */
@@ -354,9 +354,10 @@ export class StoredState {
   }
   /** Replaces the actor's state by that of the last ended transaction. */
   rollBack(): void {
-    this.#adopt(decode(this.#text, this.#refs))
+    this.adopt(decode(this.#text, this.#refs))
   }
-  #adopt(plain: unknown): void {
+  /** Makes the actor's state from `plain`, which must equal that of the last ended transaction. */
+  adopt(plain: unknown): void {
     this.#owner.state = this.#restored(plain)
     if (this.#behavior.restore === undefined) return
     const text = this.currentText()
