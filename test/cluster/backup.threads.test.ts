@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync }
 import { readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { behavior, createSystem, type System } from '@troupe/actors'
+import { behavior, createSystem, type Ref, type System } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { backup, replicated } from '@troupe/paxos'
 import { available, sharded } from '@troupe/ring'
@@ -13,12 +13,23 @@ import { beforeEach, expect, test } from 'vitest'
 const tally = behavior(import.meta, {
   name: 'tally',
   state: () => ({ count: 0 }),
-  handlers: { add: ctx => ++ctx.state.count },
+  handlers: { add: ctx => ++ctx.state.count, count: ctx => ctx.state.count },
 })
 const views = behavior(import.meta, {
   name: 'views',
   state: () => mergeable({ count: counter() }),
   handlers: { add: ctx => ctx.state.count.add(1) },
+})
+const relay = behavior(import.meta, {
+  name: 'relay',
+  state: () => ({ count: 0 }),
+  handlers: {
+    pass(ctx, to: Ref<typeof tally>) {
+      ctx.state.count++
+      to.tell.add()
+    },
+    count: ctx => ctx.state.count,
+  },
 })
 
 let root: string
@@ -56,10 +67,34 @@ test("a node's folder restores all its actors, and only its owner can read it", 
   expect(await addToAll(restored)).toEqual([2, 2, 2])
 })
 
-test('the backup of a system that is no node is a dataDir', async () => {
+test('a restore has each tell from a replicated actor to a persistent one together with its cause', async () => {
+  const spawn = async (system: System) =>
+    [
+      (await system.spawn(sharded(persistent(tally), { name: 'tallies', shards: 1 }))).at('key'),
+      await system.spawn(replicated(relay, { replicas: 1 })),
+    ] as const
+  {
+    await using system = await startNode()
+    const [receiver, sender] = await spawn(system)
+    await sender.ask.pass(receiver)
+    const saving = { isDone: false }
+    const saved = system.backup(at('monday')).finally(() => (saving.isDone = true))
+    while (!saving.isDone) await sender.ask.pass(receiver)
+    await saved
+  }
+  rmSync(at('data'), { recursive: true })
+  renameSync(at('monday', 'a'), at('data'))
+  await using restored = await startNode()
+  const [receiver, sender] = await spawn(restored)
+  await sender.ask.pass(receiver)
+  await expect.poll(() => receiver.ask.count(), { timeout: 5_000 }).toBe(await sender.ask.count())
+})
+
+test('the backup of a system that is no node is a dataDir, and names the files that it lacks', async () => {
   await using system = await createSystem({ threads: 0, dataDir: at('data') })
   await addPersistent(system)
-  await system.backup(at('monday'))
+  writeFileSync(at('data', 'notes.txt'), '')
+  expect((await system.on('log', () => {}).backup(at('monday'))).omitted).toMatchObject([{ path: 'notes.txt' }])
   await using restored = await createSystem({ threads: 0, dataDir: at('monday') })
   expect(await addPersistent(restored)).toBe(2)
 })

@@ -29,6 +29,9 @@ const checking = behavior(import.meta, {
     planWithoutAmount(ctx) {
       // @ts-expect-error -- the amount is missing
       remind(checked(checking, ctx), 'save', { in: 1_000 })
+      // @ts-expect-error -- the Reminder would take the place of the optional name
+      remind(checked(checking, ctx), 'pay', { in: 1_000 }, 5)
+      remind(checked(checking, ctx), 'pay', { in: 1_000 }, 5, undefined)
     },
     key: ctx => keyOf(ctx),
   },

@@ -22,7 +22,7 @@ export interface Backup {
   /** The other stores: `store.sqlite`, and those of available actors and other hosts as `NODE/PATH`. Absent if none. */
   readonly stores?: readonly string[]
   /**
-   * The parts missing from the backup, with reasons: `path` is `NODE/PATH` for something in a `dataDir`, `NODE` for a
+   * The parts missing from the backup, with reasons: `path` is `NODE/PATH` for something in a `dataDir` (`PATH` outside a cluster), `NODE` for a
    * node that could not be read, or the location of a database. Without `partial`, none of them has data of actors.
    * Absent if the backup has everything.
    */
@@ -34,7 +34,8 @@ export interface Backup {
   readonly unpaused?: readonly string[]
 }
 
-type SaveDataDirs = (by: Sends, folder: string) => Promise<Partial<Backup>>
+/** It may call `saveStore` at the moment at which the store of persistent actors fits the data that it saves. */
+type SaveDataDirs = (by: Sends, folder: string, saveStore?: () => Promise<void>) => Promise<Partial<Backup>>
 /** Only @troupe/paxos can pause the tells of replicas, which other nodes may have although this program lacks it. */
 let declared: SaveDataDirs = async (by, folder) => {
   const copy = await copyDataDirs(by, folder)
@@ -44,7 +45,7 @@ let declared: SaveDataDirs = async (by, folder) => {
 export function backsUpWith(write: SaveDataDirs): void {
   declared = write
 }
-export const saveDataDirs: SaveDataDirs = (by, folder) => declared(by, folder)
+export const saveDataDirs: SaveDataDirs = (...args) => declared(...args)
 
 /** Has `save` write a backup, which becomes the new, owner-only `folder` once it is complete. Logs what it lacks. */
 export async function writeBackup(

@@ -48,7 +48,7 @@ interface State {
 export const POSTGRES = 'PostgreSQL'
 const CHUNK_BYTES = 2 ** 20
 const DEADLINE_MS = 60_000
-const FOREIGN_FILE = 'this is not a store of Troupe'
+export const FOREIGN_FILE = 'this is not a store of Troupe'
 const WITHOUT_STORES = 'the program of this node imports no package with a store'
 
 const dataReader = behavior(import.meta, {

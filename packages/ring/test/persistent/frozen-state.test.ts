@@ -8,7 +8,11 @@ import { describe, expect, test } from 'vitest'
 class Money {
   cents = 0
 }
-codec(Money, { name: 'cents', pack: ({ cents }) => cents, unpack: (cents: number) => Object.assign(new Money(), { cents }) })
+codec(Money, {
+  name: 'cents',
+  pack: ({ cents }) => cents,
+  unpack: (cents: number) => Object.assign(new Money(), { cents }),
+})
 const first = () => ({
   n: 0,
   list: [{ n: 0 }],

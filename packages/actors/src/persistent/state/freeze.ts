@@ -68,7 +68,8 @@ export function flatten(value: unknown, refs: RefHooks, list: unknown[]): void {
       list.push(key)
       flatten((value as Record<string, unknown>)[key], refs, list)
     }
-  } else if (prototype === Map.prototype || prototype === Set.prototype) flatten([...(value as Set<unknown>)], refs, list)
+  } else if (prototype === Map.prototype || prototype === Set.prototype)
+    flatten([...(value as Set<unknown>)], refs, list)
   else flatten(refs.nameOf(value) ?? serializerOf(value)?.pack(value, undefined) ?? encode(value, refs), refs, list)
   list.push(flatten) // marks the end
 }

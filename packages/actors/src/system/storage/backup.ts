@@ -5,9 +5,10 @@ import { existsSync } from 'node:fs'
 import { link, open, readdir } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
+import { isPartOf } from '../../disk/copied-files.ts'
 import { makeDirectory, syncDirectory } from '../../disk/node-disk.ts'
 import { type Backup, type BackupOptions, saveDataDirs, writeBackup } from '../../hosting/backup.ts'
-import { POSTGRES } from '../../hosting/data-copy.ts'
+import { FOREIGN_FILE, POSTGRES } from '../../hosting/data-copy.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import { environmentOf } from '../../hosting/recording/recorded.ts'
 import { STORE_FILE, type StoreDescription } from '../../store/description.ts'
@@ -18,12 +19,12 @@ export { InvalidCall }
 
 export function backUp(
   system: Sends,
-  { store, onBackup }: SystemSettings,
+  { store, dataDir, onBackup }: SystemSettings,
   folder: string,
   options?: BackupOptions,
 ): Promise<Backup> {
   const save = async (_: Sends, draft: string): Promise<Partial<Backup>> => {
-    const saved = await saveActors(system, store?.description, draft)
+    const saved = await saveActors(system, store?.description, dataDir, draft)
     if (onBackup !== undefined) await addProgramFiles(draft, onBackup)
     return saved
   }
@@ -51,19 +52,30 @@ async function syncFile(path: string): Promise<void> {
   }
 }
 
+/** Outside a cluster, all that a `dataDir` has besides the store's `file` is the program's. */
+async function filesBeside(file: string | undefined, dataDir: string | undefined): Promise<Partial<Backup>> {
+  if (dataDir === undefined || !existsSync(dataDir)) return {}
+  const others = (await readdir(dataDir)).filter(name => file === undefined || !isPartOf(file, dataDir, name))
+  return { omitted: others.map(path => ({ path, why: FOREIGN_FILE })) }
+}
+
 async function saveActors(
   system: Sends,
   store: StoreDescription | undefined,
+  dataDir: string | undefined,
   folder: string,
 ): Promise<Partial<Backup>> {
   const { node } = receiver(system).core.platform
-  const saved = node === undefined ? {} : await saveDataDirs(system, folder)
   const file = store?.kind === 'sqlite' ? store.path : undefined
+  const copy = join(folder, STORE_FILE)
+  let copied: Promise<void> | undefined
+  const saveStore =
+    store && (file === undefined || existsSync(file)) ? () => (copied ??= backupStore(store, copy)) : undefined
+  const saved = node === undefined ? await filesBeside(file, dataDir) : await saveDataDirs(system, folder, saveStore)
   if (store === undefined && !existsSync(folder))
     throw new InvalidCall('there is nothing to back up: this node has no store, and no node has a dataDir')
-  if (store === undefined || (file !== undefined && !existsSync(file))) return saved
-  const copy = join(folder, STORE_FILE)
-  await backupStore(store, copy)
+  if (saveStore === undefined) return saved
+  await saveStore()
   if (node?.dataDir !== undefined && file?.startsWith(node.dataDir + sep)) {
     const inNode = join(folder, environmentOf(system).node!, relative(node.dataDir, file))
     makeDirectory(dirname(inNode))

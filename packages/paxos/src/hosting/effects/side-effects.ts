@@ -8,7 +8,7 @@
 // - A timer runs its handler only through a log entry.
 import type { AnyRef, Context, Ref, Timer } from '@troupe/actors'
 import type { Sealed } from '@troupe/actors/hosting'
-import { seal, watchAs } from '@troupe/actors/internal'
+import { isPersistent, seal, watchAs } from '@troupe/actors/internal'
 import type { Command } from '../machine/command.ts'
 import type { GroupMachine, Outgoing } from '../machine/machine.ts'
 import type { ReplicaClient } from '../replica-messages.ts'
@@ -85,8 +85,8 @@ export class SideEffects {
   }
 
   /**
-   * Pauses or resumes for a backup. While paused, the leader holds back the next tell to a replicated group and all
-   * messages after it, and records no delivery in the log.
+   * Pauses or resumes for a backup. While paused, the leader holds back the next tell to a replicated or persistent actor
+   * and all messages after it, and records no delivery in the log.
    */
   pause(isPaused: boolean): void {
     this.#isPaused = isPaused
@@ -114,7 +114,8 @@ export class SideEffects {
     if (last > this.#lastSent && !this.#isBlocked) {
       const from = outgoing.findLastIndex(({ number }) => number <= this.#lastSent) + 1
       for (const { number, wanted: effect } of outgoing.slice(from)) {
-        this.#isBlocked = this.#isPaused && effect.do === 'tell' && routeOf(effect.to) === 'replicated'
+        this.#isBlocked =
+          this.#isPaused && effect.do === 'tell' && (routeOf(effect.to) === 'replicated' || isPersistent(effect.to))
         if (this.#isBlocked) break
         this.#send(number, effect)
         this.#lastSent = number
