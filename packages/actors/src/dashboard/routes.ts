@@ -124,7 +124,8 @@ export class Routes {
 }
 
 async function inputOf(request: Incoming): Promise<unknown> {
-  const text = await request.read(MAX_BODY_BYTES).then(String, (error: unknown) => {
+  const read = async (): Promise<Buffer> => await request.read(MAX_BODY_BYTES)
+  const text = await read().then(String, (error: unknown) => {
     if (!(error instanceof Denied)) throw error
     if (error.status !== 413) throw new InspectError('bad-request', error.message)
     throw new InspectError('too-large', `a request may have ${MAX_BODY_BYTES} bytes`)

@@ -10,7 +10,7 @@ import { createHash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Identity, IdentityKind } from '../api/identity.ts'
 import type { AnyDoor, Problem } from '../client/door-types.ts'
 import { escapeControls } from '../core/actors/keys.ts'
@@ -210,7 +210,7 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     const incoming = new WebIncoming(request, context)
     const nodeRequest = incoming.carrier
     const socket = nodeRequest?.socket
-    const answer = await this.#respondVia(incoming)
+    const answer = await new Promise<HttpAnswer>((resolve, reject) => this.#respondVia(incoming, resolve, reject))
     if (socket) closeIfBodyPending(nodeRequest, socket, answer)
     // a server discards an unread body, but not the rest of a partly read one
     else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
@@ -219,7 +219,8 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     return responseOf({ ...answer, body: undefined }, incoming)
   }
   readonly node = (request: IncomingMessage, response: ServerResponse): void => {
-    this.#respondVia(new NodeIncoming(request, response)).then(
+    this.#respondVia(
+      new NodeIncoming(request, response),
       answer => writeAnswer(answer, response),
       () => response.destroy(),
     )
@@ -272,16 +273,21 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     return this.#respond(incoming, false, error => Promise.reject(error))
   }
   /** Answers a request. Its carrier shows which node:http server has delivered it, and whether that is closing. */
-  async #respondVia(incoming: Incoming): Promise<HttpAnswer> {
+  #respondVia(incoming: Incoming, send: (answer: HttpAnswer) => void, fail: (error: unknown) => void): void {
     const request = incoming.carrier
-    if (request === undefined) return await this.#respond(incoming, false)
-    const answer = await this.#respond(incoming, this.#mounts.isClosing(request))
-    if (isBodyPending(request)) await nextTurn() // a short body has arrived by then, so its connection can be reused
-    if (!this.#isClosing(request)) return answer
-    // a closing server waits for each keep-alive connection, so ask the client to close this one
-    if (request.httpVersionMajor === 1) answer.headers['connection'] = 'close'
-    answer.headers['troupe-closing'] = '1'
-    return answer
+    if (request === undefined) return void this.#respond(incoming, false).then(send, fail)
+    const finish = (answer: HttpAnswer): void => {
+      if (!this.#isClosing(request)) return send(answer)
+      // a closing server waits for each keep-alive connection, so ask the client to close this one
+      if (request.httpVersionMajor === 1) answer.headers['connection'] = 'close'
+      answer.headers['troupe-closing'] = '1'
+      send(answer)
+    }
+    this.#respond(incoming, this.#mounts.isClosing(request)).then(
+      // a short body has arrived by the next turn, so its connection can be reused
+      answer => void (isBodyPending(request) ? setImmediate(finish, answer) : finish(answer)),
+      fail,
+    )
   }
   async #respond(incoming: Incoming, isServerClosing: boolean, onRefusal = refusalAnswer): Promise<HttpAnswer> {
     const ofCheck = this.#copies.answer(incoming)
@@ -385,7 +391,8 @@ export class OpenGateway implements ObservedGateway, DismissingGateway {
     if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
     const caller = await this.#admission.identify(incoming)
     running.who = caller.identity
-    const request = await this.#admission.admit(incoming, caller, [path, query])
+    const admitted = this.#admission.admit(incoming, caller, [path, query])
+    const request = admitted instanceof Promise ? await admitted : admitted
     if (request.limitKey === undefined && incoming.isLocal !== true) this.#warnOfNoAddress()
     try {
       const answer = await this.#dispatch(incoming, request)

@@ -20,6 +20,7 @@ import {
   untilReset,
 } from './calls/body.ts'
 import type { Position } from './calls/call-order.ts'
+import type { MaybePromise } from './maybe-promise.ts'
 import { Denied } from './problem.ts'
 
 export interface Incoming {
@@ -50,8 +51,8 @@ export interface Incoming {
   position?: Position | undefined
   /** The body in chunks. Throws if other code has read it. */
   readonly body: AsyncIterable<Uint8Array> | undefined
-  /** Reads the whole body. Rejects with Denied if it exceeds `maxBytes`, is cut off, or stalls. */
-  read(maxBytes: number): Promise<Buffer>
+  /** Reads the whole body. Fails with Denied if it exceeds `maxBytes`, is cut off, or stalls. */
+  read(maxBytes: number): MaybePromise<Buffer>
   /** Returns the value of a header. `name` must be in lower case. */
   header(name: string): string | undefined
   /** Returns a signal that is aborted when the caller disconnects. */
@@ -101,7 +102,7 @@ export class NodeIncoming implements Incoming {
     const chunks = { [Symbol.asyncIterator]: () => this.#request.iterator({ destroyOnReturn: false }) }
     return this.#request.httpVersionMajor === 2 ? untilReset(chunks, this.#request) : chunks
   }
-  async read(maxBytes: number): Promise<Buffer> {
+  read(maxBytes: number): MaybePromise<Buffer> {
     return this.#wasRead ? withinLimit(parsedBodyOf(this.#request), maxBytes) : readNodeBody(this.#request, maxBytes)
   }
   get #wasRead(): boolean {
@@ -334,7 +335,7 @@ export class InnerIncoming implements Incoming {
   get isLocal(): boolean | undefined {
     return this.#outer.isLocal
   }
-  async read(maxBytes: number): Promise<Buffer> {
+  read(maxBytes: number): Buffer {
     return withinLimit(this.#bytes ?? Buffer.alloc(0), maxBytes)
   }
   header(name: string): string | undefined {

@@ -18,12 +18,13 @@ import { KEY_PARAMETER, refuseAmbiguousKey, withExactKey } from './exact-key.ts'
 import { canonicalPath } from './canonical-path.ts'
 import type { OpenDoor } from '../door.ts'
 import { resolveRoute, IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
-import type { GatewayOptions } from '../gateway-options.ts'
+import type { CallerInfo, GatewayOptions } from '../gateway-options.ts'
 import type { Incoming } from '../incoming.ts'
 import type { Limiter } from './limits.ts'
 import { refusalOf } from './middleware.ts'
 import { checkOrigin } from './origins.ts'
 import { isOutage } from './outage.ts'
+import type { MaybePromise } from '../maybe-promise.ts'
 import { closingDown, Denied, notFound, notRun } from '../problem.ts'
 import { keyOf } from '../values.ts'
 
@@ -63,6 +64,25 @@ class IdentifiedCaller {
 }
 export type { IdentifiedCaller }
 const ANONYMOUS = new IdentifiedCaller(undefined, new DismissalWatch({}))
+
+/**
+ * The second argument of `identify`. `address` is an own property, so that spreading copies it. All instances share its
+ * getter: V8 puts a new getter into the old generation, which would keep each request until a full garbage collection.
+ */
+class Peer implements CallerInfo {
+  static readonly #ADDRESS: PropertyDescriptor = {
+    enumerable: true,
+    get(this: Peer) {
+      return this.#findAddress()
+    },
+  }
+  declare readonly address: string | undefined
+  readonly #findAddress: () => string | undefined
+  constructor(findAddress: () => string | undefined) {
+    this.#findAddress = findAddress
+    Object.defineProperty(this, 'address', Peer.#ADDRESS)
+  }
+}
 
 export class Admission {
   /** True while the gateway closes. All requests are then refused with a 503. */
@@ -140,36 +160,28 @@ export class Admission {
   }
 
   /**
-   * Resolves the request to an exposed actor, applies its access rules, and counts the call against the limits. Rejects
+   * Resolves the request to an exposed actor, applies its access rules, and counts the call against the limits. Fails
    * with Denied, or with what a rule throws. `target` is the result of `pathOf`, if the caller has it.
    */
-  async admit(incoming: Incoming, caller: IdentifiedCaller, target?: PathAndQuery): Promise<AuthorizedRequest> {
+  admit(incoming: Incoming, caller: IdentifiedCaller, target?: PathAndQuery): MaybePromise<AuthorizedRequest> {
     try {
       if (this.isClosing) throw closingDown()
-      const [path, query] = target ?? this.pathOf(incoming)
+      const [path, search] = target ?? this.pathOf(incoming)
       refuseAmbiguousKey(incoming, path)
       const who = caller.identity
       const { name, door, key, handler, event, ref } = resolveRoute(this.#doors, path, who)
       const limitKey = caller.json ?? this.#networkOf(incoming)
       this.#limiter.countCall(limitKey, key)
       if (who === undefined && handler?.isRead === false) this.#checkKeyOfAnonymous(incoming)
-      if (key !== undefined && ref instanceof RoutedRef && !this.#quota.knows(ref)) {
-        if (limitKey === undefined && incoming.isLocal !== true) this.#limiter.newKeyOfUnknownCaller(key)
-        await this.#quota.admit(ref)
-      }
-      const parsed = query === undefined ? undefined : new URLSearchParams(query)
-      return {
-        name,
-        door,
-        key,
-        handler,
-        event,
-        ref,
-        who,
-        limitKey,
-        dismissals: caller.dismissals.copy(),
-        query: parsed,
-      }
+      const query = search === undefined ? undefined : new URLSearchParams(search)
+      const dismissals = caller.dismissals.copy()
+      const request = { name, door, key, handler, event, ref, who, limitKey, dismissals, query }
+      if (key === undefined || !(ref instanceof RoutedRef) || this.#quota.knows(ref)) return request
+      if (limitKey === undefined && incoming.isLocal !== true) this.#limiter.newKeyOfUnknownCaller(key)
+      return this.#quota.admit(ref).then(
+        () => request,
+        error => Promise.reject(notRun(error)),
+      )
     } catch (error) {
       throw notRun(error)
     }
@@ -203,12 +215,7 @@ export class Admission {
   }
   #callIdentify(incoming: Incoming, request: Request): ReturnType<NonNullable<GatewayOptions['identify']>> {
     const identify = this.#options.identify!
-    const address = (): string | undefined => this.certainAddressOf(incoming)
-    const peer = {
-      get address() {
-        return address()
-      },
-    }
+    const peer = new Peer(() => this.certainAddressOf(incoming))
     const { context } = incoming.passed ?? incoming
     return context ? context.runInAsyncScope(identify, undefined, request, peer) : identify(request, peer)
   }

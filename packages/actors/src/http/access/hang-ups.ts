@@ -7,9 +7,12 @@
 // - It is forgotten when a call outwaits it, when none waits, or when hang-ups and refusals have ended.
 // - A call that has been passed on still runs, as its caller may never have wanted the reply.
 import { Expired } from '../../core/errors.ts'
+import { type Linked, LinkedList } from '../../core/offload/linked-list.ts'
 import { isOverload } from '../../core/turns/overload/shedder.ts'
+import type { ExposedHandler } from '../door.ts'
 import type { Incoming } from '../incoming.ts'
 import type { GatewayThread } from '../thread.ts'
+import type { AuthorizedRequest } from './access-control.ts'
 
 /** With fewer waiting calls a door has no queue, so it spares itself the cost of watching for hang-ups. */
 export const MIN_WAITING_CALLS = 4
@@ -23,10 +26,14 @@ export interface WatchedCall {
   end(error?: unknown): void
 }
 
+interface AwaitedCall extends Linked<AwaitedCall> {
+  readonly startedAt: number
+}
+
 class Caller {
   calls = 0
   /** The calls on which the caller has not hung up, oldest first. */
-  readonly awaited = new Set<{ readonly startedAt: number }>()
+  readonly awaited = new LinkedList<AwaitedCall>()
   quickestReplyMs = Infinity
   /** The first hang-up since the last reply, and the longest wait that has ended in one since then. */
   firstHangUpAt = Infinity
@@ -38,24 +45,30 @@ class Caller {
 
 export class HangUps {
   readonly #core: GatewayThread
-  readonly #callers = new Map<string, Caller>()
+  readonly #byHandler = new WeakMap<ExposedHandler, Map<string | undefined, Caller>>()
 
   constructor(core: GatewayThread) {
     this.#core = core
   }
 
-  /** Watches a call of the caller and handler `id`, whose deadline would be `defaultMs`. */
-  watch(id: string, incoming: Incoming, defaultMs: number): WatchedCall {
+  /** Watches a call whose deadline would be `defaultMs`. */
+  watch({ handler, limitKey }: AuthorizedRequest, incoming: Incoming, defaultMs: number): WatchedCall {
     const { platform, shedder } = this.#core
-    const call = { startedAt: platform.now() }
-    const caller = this.#callers.get(id) ?? new Caller()
-    const [oldest = call] = caller.awaited
+    const call = { startedAt: platform.now(), previous: undefined, next: undefined }
+    let callers = this.#byHandler.get(handler!)
+    if (callers === undefined) this.#byHandler.set(handler!, (callers = new Map()))
+    let caller = callers.get(limitKey)
+    if (caller === undefined) callers.set(limitKey, (caller = new Caller()))
+    const oldest = caller.awaited.first ?? call
     const isOutwaited = call.startedAt - oldest.startedAt > caller.timeoutMs
     // The calls that have the default deadline are ahead for that long, and nothing is refused meanwhile.
     if (isOutwaited || call.startedAt - caller.confirmedAt > defaultMs) caller.timeoutMs = Infinity
     const deadlineMs = Math.min(defaultMs, DEADLINE_SHARE * caller.timeoutMs)
+    let isAwaited = !incoming.hasHungUp
     const onHangUp = (): void => {
-      if (!caller.awaited.delete(call)) return
+      if (!isAwaited) return
+      isAwaited = false
+      caller.awaited.remove(call)
       const now = platform.now()
       caller.firstHangUpAt = Math.min(caller.firstHangUpAt, now)
       caller.longestWaitMs = Math.max(caller.longestWaitMs, now - call.startedAt)
@@ -64,8 +77,10 @@ export class HangUps {
       caller.confirmedAt = now
     }
     const end = (error?: unknown): void => {
-      if (--caller.calls === 0) this.#callers.delete(id)
-      if (!caller.awaited.delete(call)) return
+      if (--caller.calls === 0) callers.delete(limitKey)
+      if (!isAwaited) return
+      isAwaited = false
+      caller.awaited.remove(call)
       const now = platform.now()
       if (error instanceof Expired) {
         if (deadlineMs < defaultMs) shedder.count('door')
@@ -75,9 +90,8 @@ export class HangUps {
       caller.firstHangUpAt = Infinity
       caller.longestWaitMs = 0
     }
-    this.#callers.set(id, caller)
     caller.calls++
-    if (!incoming.hasHungUp) caller.awaited.add(call)
+    if (isAwaited) caller.awaited.push(call)
     if (incoming.onHangUp !== undefined) incoming.onHangUp(onHangUp)
     else incoming.signal().addEventListener('abort', onHangUp)
     return { deadlineMs, end }

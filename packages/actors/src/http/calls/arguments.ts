@@ -14,6 +14,7 @@ import { withSizeLimit, concatChunks, withIdleTimeout, unsupportedType } from '.
 import { Fields } from './fields.ts'
 import { type Form, readForm } from './form.ts'
 import type { Incoming } from '../incoming.ts'
+import { andThen, type MaybePromise } from '../maybe-promise.ts'
 import { fromMsgpack } from '../msgpack.ts'
 import { Denied, notRun } from '../problem.ts'
 import { Upload } from './upload.ts'
@@ -28,8 +29,8 @@ const DIGEST_LENGTH = 16
 export interface CallInput {
   /** A hash of the body, if one was requested. For a streamed upload, it is set once the file is complete. */
   readonly digest: { value: string | undefined }
-  /** Validates the arguments, and starts a streamed upload. Rejects with Denied. */
-  arguments(system: System): Promise<readonly unknown[]>
+  /** Validates the arguments, and starts a streamed upload. Fails with Denied. */
+  arguments(system: System): MaybePromise<readonly unknown[]>
   /** The streamed upload, once `arguments` has started it. */
   upload?: Upload
   /** For a call that does not run: reads the rest, so that `digest` is known. Rejects with Denied. */
@@ -44,14 +45,14 @@ export async function queryArguments(
   return await validateArguments(parseQuery(query), schemas)
 }
 
-/** Reads the input of a call. `maxBytes` limits a body for which the schemas set no limit. Rejects with Denied. */
-export async function readInput(
+/** Reads the input of a call. `maxBytes` limits a body for which the schemas set no limit. Fails with Denied. */
+export function readInput(
   incoming: Incoming,
   query: URLSearchParams | undefined,
   schemas: readonly Schema[] | undefined,
   maxBytes: number,
   needsDigest: boolean,
-): Promise<CallInput> {
+): MaybePromise<CallInput> {
   const { method } = incoming
   if (method === 'GET' || method === 'HEAD') return completeInput(parseQuery(query), schemas, undefined)
   const type = mediaTypeOf(incoming)
@@ -65,29 +66,32 @@ export async function readInput(
     throw new Denied(415, 'unsupported-media-type', `this form has sent no file; give it enctype="${FORM}"`)
   if (raw === undefined || (raw['~raw'] === 'bytes' && type !== FORM && others === undefined)) {
     const isEncoded = raw === undefined || /json|msgpack/.test(type)
-    const body = await incoming.read(isEncoded ? maxBytes + base64Length(raw?.max ?? 0) : raw.max)
-    const digest = needsDigest ? hash('sha256', body, 'base64url').slice(0, DIGEST_LENGTH) : undefined
-    return completeInput(decodeBody(type, body, raw !== undefined), schemas, digest)
+    return andThen(incoming.read(isEncoded ? maxBytes + base64Length(raw?.max ?? 0) : raw.max), body => {
+      const digest = needsDigest ? hash('sha256', body, 'base64url').slice(0, DIGEST_LENGTH) : undefined
+      return completeInput(decodeBody(type, body, raw !== undefined), schemas, digest)
+    })
   }
   const queryArgs = others === undefined ? [] : parseQuery(query)
-  const { file, fields }: Form =
+  const form: MaybePromise<Form> =
     type === FORM
-      ? await readForm(incoming, raw.max, maxBytes)
+      ? readForm(incoming, raw.max, maxBytes)
       : {
           file: withSizeLimit(withIdleTimeout(incoming.body), raw.max),
           fields: others === undefined ? [] : [['others', others]],
         }
-  const digest: CallInput['digest'] = { value: undefined }
-  const pieces = needsDigest ? withDigest(file, fields, digest) : file
-  // the fields of a form are the second argument, if the handler takes one
-  const takesFields = type === FORM && schemas!.length > 1
-  const rest = (): readonly unknown[] => (takesFields ? [new Fields(fields)] : queryArgs)
-  if (raw['~raw'] === 'chunks') {
-    const checked = takesFields ? refusingLateFields(pieces, fields, fields.length, schemas![1]!) : pieces
-    return streamedInput(checked, rest().toSpliced(fileAt, 0, checked), schemas!, digest)
-  }
-  const bytes = new Uint8Array(await concatChunks(pieces))
-  return completeInput(rest().toSpliced(fileAt, 0, bytes), schemas, digest.value)
+  return Promise.resolve(form).then(async ({ file, fields }) => {
+    const digest: CallInput['digest'] = { value: undefined }
+    const pieces = needsDigest ? withDigest(file, fields, digest) : file
+    // the fields of a form are the second argument, if the handler takes one
+    const takesFields = type === FORM && schemas!.length > 1
+    const rest = (): readonly unknown[] => (takesFields ? [new Fields(fields)] : queryArgs)
+    if (raw['~raw'] === 'chunks') {
+      const checked = takesFields ? refusingLateFields(pieces, fields, fields.length, schemas![1]!) : pieces
+      return streamedInput(checked, rest().toSpliced(fileAt, 0, checked), schemas!, digest)
+    }
+    const bytes = new Uint8Array(await concatChunks(pieces))
+    return completeInput(rest().toSpliced(fileAt, 0, bytes), schemas, digest.value)
+  })
 }
 const base64Length = (bytes: number): number => 4 * Math.ceil(bytes / 3)
 
@@ -215,28 +219,36 @@ function decodeOrDeny(decode: () => unknown): unknown {
 
 // ── schemas ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Validates the arguments, and returns the outputs of their schemas. Throws Denied. */
-async function validateArguments(
+/**
+ * Validates the arguments, and returns the outputs of their schemas. Fails with Denied. `results` are those of the first
+ * schemas, if one of them has waited.
+ */
+function validateArguments(
   args: readonly unknown[],
   schemas: readonly Schema[] | undefined,
-): Promise<readonly unknown[]> {
+  results: Validated<unknown>[] = [],
+): MaybePromise<readonly unknown[]> {
   if (schemas === undefined) return args.map(arg => (arg instanceof Fields ? arg.toObject() : arg))
   if (args.length > schemas.length)
     throw new Denied(422, 'invalid-arguments', `this handler takes ${schemas.length} arguments, and not ${args.length}`)
   const issues: NonNullable<Problem['issues']>[number][] = []
   const values: unknown[] = []
-  for (const [at, schema] of schemas.entries()) {
+  for (let at = 0; at < schemas.length; at++) {
     try {
-      const [arg, chosen] = [args[at], chosenSchema(schema, values)]
-      const validated = arg instanceof Fields ? arg.validate(chosen) : chosen['~standard'].validate(arg)
-      const result = validated instanceof Promise ? await validated : validated
+      const result = results[at] ?? validateArgument(args[at], chosenSchema(schemas[at]!, values))
+      if (result instanceof Promise)
+        return result.then(
+          late => validateArguments(args, schemas, [...results, late]),
+          error => Promise.reject(notRun(error)),
+        )
+      results[at] = result
       if (result.issues === undefined) values.push(result.value)
       else for (const issue of result.issues) issues.push({ message: issue.message, path: pathOf(at, issue) })
     } catch (error) {
       throw notRun(error)
     }
   }
-  const [first] = issues
+  const first = issues[0]
   if (first !== undefined)
     throw new Denied(422, 'invalid-arguments', `${first.path.replace(/^\d+/, 'args[$&]')}: ${first.message}`, {
       issues,
@@ -244,4 +256,6 @@ async function validateArguments(
   while (values.length > 0 && values.at(-1) === undefined) values.pop() // a trailing undefined counts as omitted
   return values
 }
+const validateArgument = (arg: unknown, schema: Schema): MaybePromise<Validated<unknown>> =>
+  arg instanceof Fields ? arg.validate(schema) : schema['~standard'].validate(arg)
 const pathOf = (at: number, issue: Issue): string => [at, ...keysOfIssue(issue)].join('.')

@@ -7,6 +7,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { InvalidCall } from '../../core/errors.ts'
+import type { MaybePromise } from '../maybe-promise.ts'
 import { Denied, notRun } from '../problem.ts'
 
 /** The longest pause allowed in the middle of a body. */
@@ -37,7 +38,7 @@ export const isBuffered = (request: IncomingMessage): boolean =>
   request.httpVersionMajor === 1 && request.readableLength > 0 && request.readableLength === declaredLengthOf(request)
 
 /** Reads the whole body of a node:http request. Throws or rejects with Denied. */
-export function readNodeBody(request: IncomingMessage, maxBytes: number): Buffer | Promise<Buffer> {
+export function readNodeBody(request: IncomingMessage, maxBytes: number): MaybePromise<Buffer> {
   if (declaredLengthOf(request) > maxBytes) throw tooLarge(maxBytes)
   if (request.destroyed || isReset(request)) throw cutOffError()
   if (!isBuffered(request)) return collectNodeBody(request, maxBytes)

@@ -27,11 +27,12 @@ import type { Incoming } from '../incoming.ts'
 import { CallKeys } from './keys.ts'
 import { HangUps, MIN_WAITING_CALLS, type WatchedCall } from '../access/hang-ups.ts'
 import type { Limiter } from '../access/limits.ts'
+import { andThen, type MaybePromise } from '../maybe-promise.ts'
 import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { RunningCall } from './running-call.ts'
 import { deliver } from './tell.ts'
 import type { GatewayThread } from '../thread.ts'
-import { jsonOf, keyOf } from '../values.ts'
+import { jsonOf } from '../values.ts'
 import type { RecheckedCalls } from './rechecked-calls.ts'
 
 /**
@@ -74,21 +75,21 @@ export class Calls {
     this.#keys = new CallKeys(system)
   }
 
-  async answer(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
+  answer(incoming: Incoming, request: AuthorizedRequest): MaybePromise<HttpAnswer> {
     // a read is safe to repeat, so its Idempotency-Key is ignored
     const key = request.handler!.isRead ? undefined : incoming.header('idempotency-key') || undefined
-    if (key !== undefined) return await this.#once(incoming, request, key)
-    return await this.#call(incoming, request, await this.#read(incoming, request, false))
+    if (key !== undefined) return this.#once(incoming, request, key)
+    return andThen(this.#read(incoming, request, false), input => this.#call(incoming, request, input))
   }
   dismiss(test: CallerTest): void {
     for (const call of this.#running.toArray()) if (!call.isDismissed && test(call.request.who!)) call.dismiss()
     this.#rechecked.dismiss(test)
   }
 
-  #read(incoming: Incoming, request: AuthorizedRequest, needsDigest: boolean): Promise<EnteredInput> {
+  #read(incoming: Incoming, request: AuthorizedRequest, needsDigest: boolean): MaybePromise<EnteredInput> {
     const { door, query, handler } = request
     const reading = readInput(incoming, query, handler!.schemas, this.#limiter.limits.body, needsDigest)
-    return door.enter === undefined ? reading : reading.then(input => this.#enter(incoming, request, input))
+    return door.enter === undefined ? reading : andThen(reading, input => this.#enter(incoming, request, input))
   }
   async #enter(incoming: Incoming, request: AuthorizedRequest, input: CallInput): Promise<EnteredInput> {
     const deadline = requestedTimeoutOf(incoming, DEFAULT_WAIT_MS, MAX_WAIT_MS)
@@ -125,9 +126,17 @@ export class Calls {
     const age = reportedAge !== undefined && address !== undefined ? '1' : reportedAge
     // an actor that deduplicates has the reply to a tell, so an ask that repeats one must reach it
     const isApart = isTell && ref instanceof RoutedRef && ref.remembers
-    const id = hash('sha256', keyOf([request.name, request.key, who, name, isApart, key, address]), 'base64url')
-    if (reportedAge === undefined) this.#idempotency.expect(id)
-    const input = await this.#read(incoming, request, true)
+    // the `limitKey` of an identified caller is its whole identity as text
+    const parts = JSON.stringify([request.name, request.key, name, isApart, key, address])
+    const id = hash('sha256', who === undefined ? parts : parts + limitKey!, 'binary')
+    let read: MaybePromise<EnteredInput> | undefined
+    try {
+      read = this.#read(incoming, request, true)
+    } finally {
+      const mayNotRun = read === undefined || read instanceof Promise
+      if (mayNotRun && reportedAge === undefined) this.#idempotency.expect(id)
+    }
+    const input = read instanceof Promise ? await read : read
     const callKey = this.#keys.of(ref, scope, isIdempotent ? undefined : age, input.digest.value)
     const mayRunTwice = isIdempotent || protocolOf(ref).isPersistent
     let hasStarted = false
@@ -173,7 +182,8 @@ export class Calls {
 
   async #call(incoming: Incoming, request: AuthorizedRequest, input: EnteredInput, key?: CallKey): Promise<HttpAnswer> {
     const { ref, handler, who, query } = request
-    const args = await input.arguments(this.#system)
+    const validated = input.arguments(this.#system)
+    const args = validated instanceof Promise ? await validated : validated
     const { position } = incoming
     if (position?.ahead !== undefined) await position.ahead
     position?.leave() // nothing below waits before the actor has been asked
@@ -207,7 +217,7 @@ export class Calls {
       const signal = handler!.isCancellable ? incoming.signal() : lateHangUp(incoming, deadline)
       // a caller that states its timeout is served within it
       if (isBusy && upload === undefined && incoming.header('prefer') === undefined)
-        watched = this.#hangUps.watch(`${request.name} ${handler!.name} ${request.limitKey}`, incoming, deadline)
+        watched = this.#hangUps.watch(request, incoming, deadline)
       const limits = { deadline: watched?.deadlineMs ?? deadline, signal, caller: who, '~onAsk': running?.onAsk }
       const before = incoming.header(SESSION_HEADER)
       const asked = inTrace(this.#system, trace, () => askInSession(ref, handler!, args, limits, { before, key }))
