@@ -32,6 +32,11 @@ export interface Events {
   /** An actor whose thread was lost continues on another one: with its last checkpoint, or with fresh state. */
   revived: { actor: ActorId; checkpoint: boolean }
   /**
+   * A shard of a sharded group has lost its keys' states in a crash, and takes calls again. Its keys are those with
+   * `shardOf(key, shards) === shard`. Only one node gets the event, and it waits until some node listens.
+   */
+  shardLost: { group: string; shard: number; shards: number }
+  /**
    * An actor's turns have crashed or blocked three threads within a minute, so it is no longer restarted on a
    * replacement thread.
    */

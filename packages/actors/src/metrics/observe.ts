@@ -55,7 +55,7 @@ const EVENTS: Readonly<Record<keyof Events, true>> = {
   ...{ threadLost: true, threadReplaced: true, threadNotReplaced: true, threadBlocked: true },
   ...{ threadFull: true, threadStuck: true, nodeChanged: true, majority: true, minority: true, expelled: true },
   ...{ linkFailed: true, nameLost: true, groupChanged: true, runProblem: true, log: true },
-  ...{ storeChanged: true, storeRewound: true },
+  ...{ storeChanged: true, storeRewound: true, shardLost: true },
 }
 
 /**

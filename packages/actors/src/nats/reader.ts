@@ -79,9 +79,9 @@ const wrap: Wrap = (inner, options) => {
       [RETRY]: (ctx: unknown, ...args: unknown[]) => retry(inner, ctx as Context, ...(args as RetryArgs)),
     },
     options: { ...value.options, ...readDeadlineOptions(inner, reads) },
-    started: (ctx: unknown, why: Started) => {
+    started: (ctx: unknown, why: Started, reason?: 'shardLost') => {
       startFeeders(ctx as Context, reads)
-      return started?.(ctx, why)
+      return started?.(ctx, why, reason)
     },
     // replicas may cause no side effects, so the thread that opens the replicated group starts the event delivery
     [opened]: (system: unknown, handle: unknown) => requestFeeders(system as Sends, reads, handle as AnyRef, undefined),

@@ -111,6 +111,7 @@ export class LocalSystem extends SystemScope implements Methods<System> {
 
   on<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this {
     if (event === 'threadBlocked') this.#main.hosts?.watch()
+    this.#main.core.hasListener ??= name => this.#main.events.listenerCount(name) > 0
     this.#main.events.on(event, listener)
     return this
   }

@@ -18,23 +18,29 @@ export interface ShardKeys {
   /** The states of passivated actors, by key. */
   readonly kept: Map<string, KeptState>
   seenTells?: SeenTells
+  /** Set once the shard has lost keys in a crash (shard-loss.ts). */
+  loss?: 'unreported' | 'reported'
   /** True if the behavior has a checkpoint. Neither this nor `save` moves. */
   savesKeys?: boolean
   /** Saves what the shard has of a key, if it `savesKeys`. */
   save?: ((key: string, kept?: KeptState) => void) | undefined
 }
-type SavedKey = readonly [child: UntypedRef | undefined, kept: KeptState | undefined, seen?: SeenTells]
+type SavedKey = readonly [child: UntypedRef | undefined, kept: KeptState | undefined, seen?: SeenTells | undefined, loss?: ShardKeys['loss']]
 
-function toSaved({ live, seenTells }: ShardKeys, key: string, kept: KeptState | undefined): SavedKey {
+/** The name under which `loss` is saved beside the keys. */
+export const LOSS_KEY = '\0loss'
+
+function toSaved({ live, seenTells, loss }: ShardKeys, key: string, kept: KeptState | undefined): SavedKey {
+  if (key === LOSS_KEY) return [live.get(key)?.child, kept, undefined, loss]
   const child = live.get(key)?.child
   return seenTells === undefined ? [child, kept] : [child, kept, seenBy(seenTells, key)]
 }
 
 /** Lists what must be saved of a shard that arrives on a thread. */
 export function savedKeys(state: ShardKeys): Iterable<[string, SavedKey]> | undefined {
-  const { savesKeys, live, kept } = state
+  const { savesKeys, live, kept, loss } = state
   if (savesKeys !== true) return undefined
-  return new Set([...live.keys(), ...kept.keys()]).values().map(key => [key, toSaved(state, key, kept.get(key))])
+  return new Set([...live.keys(), ...kept.keys(), ...(loss ? [LOSS_KEY] : [])]).values().map(key => [key, toSaved(state, key, kept.get(key))])
 }
 
 /** Sets `save`. */
@@ -42,14 +48,16 @@ export function startSaving(ctx: Context<ShardKeys>): void {
   const { state } = ctx
   const checkpoints = keyCheckpoints<SavedKey>(ctx)
   state.save = (key, kept = state.kept.get(key)) => {
-    checkpoints.set(key, state.live.has(key) || kept !== undefined ? toSaved(state, key, kept) : undefined)
+    const exists = state.live.has(key) || kept !== undefined || key === LOSS_KEY
+    checkpoints.set(key, exists ? toSaved(state, key, kept) : undefined)
   }
 }
 
 /** Gives a revived shard its keys back. Resolves with false if it had saved none. */
 export async function restoreKeys(ctx: Context<ShardKeys, 'ended'>): Promise<boolean> {
   const saved = await keyCheckpoints<SavedKey>(ctx).revived()
-  for (const [key, [child, kept, seen = []]] of saved) {
+  for (const [key, [child, kept, seen = [], loss]] of saved) {
+    if (loss !== undefined) ctx.state.loss = loss
     for (const [pair, number] of seen) (ctx.state.seenTells ??= new Map()).set(pair, number)
     if (kept !== undefined) ctx.state.kept.set(key, kept)
     if (child === undefined) continue

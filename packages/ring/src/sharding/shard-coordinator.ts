@@ -26,7 +26,7 @@ export interface Shard extends Router {
    */
   report(key?: string, has?: string, firstCall?: unknown): ShardReport
   gathered(): void
-  sweep(request: 'idle'): void
+  sweep(request: 'idle' | 'replaces'): void
 }
 export interface ShardCoordinator {
   /**
@@ -40,8 +40,11 @@ export interface ShardCoordinator {
 export interface ShardRegion {
   /** Stores the table. Returns false if the region has since joined a coordinator other than `by`. */
   write(by: string, table: Table): boolean
-  /** Spawns one shard on each of the listed threads of the region's node, and returns the shards' refs. */
-  make(coordinator: Ref<ShardCoordinator>, threads: readonly number[]): Ref<Shard>[]
+  /**
+   * Spawns one shard on each of the listed threads of the region's node, and returns the shards' refs. `replaces` is
+   * true if they replace lost shards. 0.8.0 neither sends nor reads it.
+   */
+  make(coordinator: Ref<ShardCoordinator>, threads: readonly number[], replaces?: boolean): Ref<Shard>[]
   /**
    * Spawns a region on another node. That region then joins the coordinator by itself. Returns false if the node lacks
    * the behavior's code.
@@ -329,7 +332,7 @@ async function allocate(ctx: CoordinatorContext, nodes: readonly Site[]): Promis
     if (shardsToSpawn.length === 0) continue
     const region = state.members.get(id)!.keeper as Ref<ShardRegion>
     const threadIds = shardsToSpawn.map(() => threads.take(name))
-    const spawned = await region.ask.make(ctx.self, threadIds)
+    const spawned = await region.ask.make(ctx.self, threadIds, table.epoch > 0)
     for (const [at, shard] of shardsToSpawn.entries()) routers[shard] = spawned[at]!
   }
   for (const shard of lost) {

@@ -20,7 +20,7 @@ import {
   SystemClosed,
   thread,
 } from '@troupe/actors'
-import { composed, declareTraits, findOrSpawn, sites } from '@troupe/actors/hosting'
+import { composed, declareTraits, findOrSpawn, isHosted, sites } from '@troupe/actors/hosting'
 import {
   closing,
   type LastingScope,
@@ -39,6 +39,7 @@ import { ASK_FOR_IDLE } from './keys/local-idle.ts'
 import { paced } from './pacing.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
+import { REPLACES } from './shard-loss.ts'
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'
 
 interface State extends TableState {
@@ -69,7 +70,7 @@ type Handlers = {
   seek(ctx: Ctx): Promise<void>
   opened(ctx: Ctx, wanted: GroupWire, by?: LocalCaller): GroupWire | undefined | Later<GroupWire | undefined>
   write(ctx: Ctx, by: string, table: Table): boolean
-  make(ctx: Ctx, coordinator: Ref<ShardCoordinator>, threads: readonly number[]): Later<Ref<Shard>[]>
+  make(ctx: Ctx, coordinator: Ref<ShardCoordinator>, threads: readonly number[], replaces?: boolean): Later<Ref<Shard>[]>
   invite(ctx: Ctx, node: string, id: string): Later<boolean>
 }
 
@@ -117,9 +118,14 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
         if (isAccepted) replyToOpeners(ctx, undefined)
         return isAccepted
       },
-      make(ctx, coordinator, threads) {
+      make(ctx, coordinator, threads, replaces = ctx.state.table.epoch > 0) {
         const kind = shard(inner, localSettings(ctx, settings))
-        const all = threads.map(n => spawnRoot(ctx, kind, coordinator, { on: thread(n), pinned: true }))
+        const losesState = replaces && !isHosted(inner) && persistentName(inner) === undefined
+        const all = threads.map(async n => {
+          const made: Ref<Shard> = await spawnRoot(ctx, kind, coordinator, { on: thread(n), pinned: true })
+          if (losesState) await made.ask.sweep(REPLACES)
+          return made
+        })
         return deferReply<Ref<Shard>[]>(ctx, Promise.all(all))
       },
       invite: (ctx, name, id): Later<boolean> =>

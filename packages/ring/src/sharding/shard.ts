@@ -13,6 +13,7 @@ import {
   type AnyRef,
   type Behavior,
   type Context,
+  type Ended,
   InvalidCall,
   type Later,
   type Ref,
@@ -38,6 +39,7 @@ import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from
 import { singletonStanding, sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
 import { ACTOR_ENDS, type FetchOutcome, RETURNED } from '@troupe/actors/internal'
 import { needsSingletonLock, turnAway } from '@troupe/actors/internal'
+import { markSpawnedAfterLoss } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
@@ -51,11 +53,12 @@ import { failureLogger, openHost, readUnknownKey } from './keys/open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
-import { type KeptState, restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
+import { type KeptState, restoreKeys, savedKeys, startSaving } from './saved-keys.ts'
 import { lacksRoom, offerForEviction } from './keys/overload.ts'
 import { forgetHostedKeys, registerHostedKeys } from './keys/reopen-keys.ts'
 import { isRepeat } from './keys/seen-tells.ts'
 import { isPublished, noteLock, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
+import { type LossReport, noteLoss, REPLACES, REPORT_LOSS, reportLoss, scheduleReport } from './shard-loss.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
 
 /** A shard's location and load, as reported to its coordinator. Sent between nodes: the field names are fixed. */
@@ -68,7 +71,7 @@ export interface ShardReport {
 }
 
 /** A shard's state. It moves between nodes, so the field names are fixed. */
-interface State extends ShardKeys, Colocation, SingletonStart {
+interface State extends LossReport, Colocation, SingletonStart {
   passed: number
   /**
    * The coordinator that spawned this shard. The shard stops with it, until the first `report` shows that the shard is
@@ -93,9 +96,9 @@ type Handlers = {
   routeOnce(ctx: Ctx, key: string, from: string, number: number, method: string, ...args: unknown[]): unknown
   stopKey(ctx: Ctx, key: string, drain: boolean): unknown
   opened(ctx: Ctx, key: string, child: UntypedRef | Refusal | undefined): void
-  ended(ctx: Ctx, key: string): void
+  ended(ctx: Ctx, key: string, how?: Ended): void
   rest(ctx: Ctx, key: string, lastTurn?: number): Promise<void>
-  sweep(ctx: Ctx, request?: typeof ASK_FOR_IDLE): void | Promise<void>
+  sweep(ctx: Ctx, request?: typeof ASK_FOR_IDLE | typeof REPLACES | typeof REPORT_LOSS, delayMs?: number): void | Promise<void>
   report(ctx: Ctx, key?: string, has?: string, first?: FirstCall): ShardReport
   abandoned(ctx: Ctx): void
   gather(ctx: Ctx): void
@@ -140,10 +143,17 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     stopKey: (ctx, key, drain) => stopKeyActor(ctx, settings, key, drain),
     opened: (ctx, key, child) => opened(ctx, settings, key, child),
     /** Handles the termination of a key's actor, for any reason. The next message spawns a new actor. */
-    ended: (ctx, key) => ended(ctx, inner, settings, key),
+    ended(ctx, key, how) {
+      // After a move of the shard, its keys can be lost with the node that they had yet to leave.
+      if (how?.why === 'lost') noteLoss(ctx, inner)
+      ended(ctx, inner, settings, key)
+    },
     rest: (ctx, key, lastTurn) => keepState(ctx, inner, settings, key, lastTurn),
-    sweep: (ctx, request) =>
-      request === ASK_FOR_IDLE ? followLocalIdle(ctx, inner, settings) : sweep(ctx, inner, settings),
+    sweep(ctx, request, delayMs) {
+      if (request === REPLACES) return noteLoss(ctx, inner)
+      if (request === REPORT_LOSS) return reportLoss(ctx, settings, delayMs!)
+      return request === ASK_FOR_IDLE ? followLocalIdle(ctx, inner, settings) : sweep(ctx, inner, settings)
+    },
     report: (ctx, key, has, first) => report(ctx, inner, settings, key, has, first) as never,
     /** Stops a shard whose coordinator stopped before it had published the shard, so nothing can refer to it. */
     abandoned: ctx => ctx.stop(),
@@ -218,13 +228,18 @@ async function start(
   else delete ctx.state.lacksLock
   if (why === 'moved') {
     unpipe(ctx)
+    scheduleReport(ctx) // a node of 0.8.0 ignores the timer
     return ctx.self.tell.gather()
   }
   if (settings.isSingleton) ctx.after(0, 'sweep')
   if (persistentName(inner) === undefined) startSweeps(ctx, settings)
   else if (settings.isSingleton) ctx.state.sweepTimer = startSweeps(ctx, settings)
   if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
-  if (savesKeys && (await restoreKeys(ctx))) return ctx.self.tell.gather()
+  if (savesKeys && (await restoreKeys(ctx))) {
+    scheduleReport(ctx)
+    return ctx.self.tell.gather()
+  }
+  if (!savesKeys) noteLoss(ctx, inner)
   // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
   await stopOrphans(ctx, [ctx.self])
 }
@@ -504,6 +519,7 @@ function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings
       ? ctx.spawn(passivatable(inner, undefined), { init, kept }, { as, pinned: true })
       : ctx.spawn(inner, init, { as, pinned: true })
   ) as UntypedRef
+  if (ctx.state.loss !== undefined && kept === undefined) markSpawnedAfterLoss(ctx, child)
   all.delete(key)
   ctx.watch(child, 'ended', key)
   return { child, isHosted: false, used: ctx.now(), ending: false }

@@ -15,3 +15,12 @@ export const opened: unique symbol = Symbol('opened')
 export function isHosted(what: unknown): what is HostedValue {
   return typeof what === 'object' && what !== null && opening in what
 }
+
+/** How `lookup` finds the actors of a `hostedAs` host, which have no entry of their own in the name registry. */
+export interface HostFinder {
+  find(by: never, hosted: never, name: string): Promise<unknown>
+  /** Resolves with true if the host runs the behavior of this name as the group `name`. It may miss one in a failover. */
+  runs(by: never, behavior: string, name: string): Promise<boolean>
+}
+/** By the name of the host. */
+export const hostFinders: Map<string, HostFinder> = new Map()

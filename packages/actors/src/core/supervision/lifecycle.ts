@@ -65,6 +65,9 @@ function start(cell: Cell, why: Started): void {
     )
 }
 
+/** The actors of keys that start with a fresh state in a shard that has lost its keys. */
+export const spawnedAfterLoss: WeakSet<Cell> = new WeakSet()
+
 function begin(cell: Cell, why: Started): void {
   if (cell.status !== 'starting') return
   const run = cell.extra?.run
@@ -99,7 +102,7 @@ function begin(cell: Cell, why: Started): void {
   turns.hook(
     cell,
     'started',
-    ctx => started(ctx, why),
+    ctx => started(ctx, why, why === 'spawned' && spawnedAfterLoss.has(cell) ? 'shardLost' : undefined),
     error => (error === undefined ? hasStarted(cell, why) : startFailed(cell, why, error)),
   )
 }

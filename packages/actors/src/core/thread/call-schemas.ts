@@ -44,6 +44,8 @@ export interface CalledThread extends BalanceThread {
   readonly storeClient: { close(ms: number): Promise<number> } | undefined
   /** The indexes of the persistent groups that were spawned on this thread (persistent/indexes/group-index.ts). */
   readonly indexes: ReadonlyMap<string, { answerWorker(question: never, version: number): unknown }> | undefined
+  /** On the main thread: whether the program listens to a system event. Undefined before it has added any listener. */
+  hasListener: ((event: string) => boolean) | undefined
   readonly calls: BalanceThread['calls'] & {
     childLost(parent: Address, child: Address): void
     endedOn(thread: number, watcher: Cell, how: Ended): void

@@ -38,6 +38,7 @@ const NAMES = [
   'leaseReport', 'earlierLeases',
   'returnReply', 'nameArriving',
   'listCallers', 'dismissCallers',
+  'shardLost',
 ] as const
 export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES

@@ -143,6 +143,7 @@ export class Core extends Messaging implements BalanceThread {
   cuts: Cut[] | undefined = undefined
   /** Called when the thread may exit: the system has closed, or a replacement thread has its actors. */
   onEnd: () => void = () => {}
+  hasListener: ((event: string) => boolean) | undefined = undefined
   #closed: (() => void) | undefined = undefined
 
   constructor(platform: ThreadPlatform, limits: SystemLimits) {

@@ -1,8 +1,12 @@
-// Tells a lock server for how long the leases of an earlier one, with its name or its key, can still run.
+// Reports the loss of a shard, and tells a lock server for how long the leases of an earlier one, with its name or its key, can still run.
 //
 // Invariant: keys are too many to report their starts. So for a key any lost node or thread counts, whichever keys it had.
 import type { AnyRef } from '../../api/ref.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import type { ActorRef } from '../../core/actors/ref.ts'
+import { supports } from '../../core/peers/release.ts'
+import { spawnedAfterLoss } from '../../core/supervision/lifecycle.ts'
+import { emitShardLost, type LostShard } from '../../core/thread/calls/thread-calls.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
 
@@ -34,4 +38,20 @@ export function reportLeases(ctx: Sends, ms: number, hasEnded: boolean): void {
 /** True if the ref leads to a key whose state is in the store. Such a state holds no open reply, and no plain actor's ref. */
 export function isPersistent(ref: AnyRef): boolean {
   return ref instanceof RoutedRef && ref.protocol.isPersistent
+}
+
+/** Gives the `started` hook of a child that the caller has just spawned on its own thread the reason `'shardLost'`. */
+export function markSpawnedAfterLoss(ctx: Sends, child: AnyRef): void {
+  spawnedAfterLoss.add(receiver(ctx).core.directory.at((child as unknown as ActorRef).address)!)
+}
+/** Emits `shardLost` on the first node that listens, trying this one first. Resolves with false if none does. */
+export async function announceLostShard(ctx: Sends, ...lost: LostShard): Promise<boolean> {
+  const { core } = receiver(ctx)
+  const offer = (thread: number): Promise<unknown> => core.noted(core.calls.ask(thread, 'shardLost', lost), 'a listener')
+  if (core.platform.thread === 0 ? emitShardLost(core, lost) : await offer(0)) return true
+  for (const { id, state, release } of core.nodes.others) {
+    if (state !== 'up' || !supports(release, 'leaseReports')) continue
+    if (await offer(core.threadIds.number(`${id}/0`))) return true
+  }
+  return false
 }

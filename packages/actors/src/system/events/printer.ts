@@ -62,7 +62,7 @@ export class Printer {
       printLine(`${displayActor(actor)} has lost the name '${name}' to an actor of another node`),
     majority: null,
     moved: null,
-    revived: null,
+    revived: null, shardLost: null,
     restarted: null,
     spawnFailed: null,
     threadReplaced: null,

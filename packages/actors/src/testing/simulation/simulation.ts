@@ -74,8 +74,8 @@ export interface Simulation extends System {
   readonly trace: string
   /** The virtual time since the simulation began, in ms. */
   now(): number
-  /** A random number from 0 up to, but not including, 1, which follows from the seed. */
-  random(): number
+  /** A random number from 0 up to, but not including, 1, which follows from the seed. It can be passed as a callback. */
+  random(this: void): number
   /** Resolves after `ms` milliseconds of virtual time. In a handler it stands in for slow I/O. */
   sleep(ms: number): Promise<void>
   /** Lists the goroutines and handlers that wait now, on all nodes, and what for. Equal ones share a line. */
@@ -309,6 +309,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     return this.#core
   }
   on<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this {
+    this.#core.hasListener ??= name => this.#events.listenerCount(name) > 0
     this.#events.on(event, listener)
     return this
   }
@@ -347,9 +348,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   now(): number {
     return this.#world.now
   }
-  random(): number {
-    return this.#world.random.unit()
-  }
+  readonly random = (): number => this.#world.random.unit()
   sleep(ms: number): Promise<void> {
     if (!(ms >= 0 && ms < Infinity)) throw new InvalidCall(`sim.sleep(${ms}): pass a number of ms, 0 or more`)
     return this.#world.scheduler.sleep(ms)

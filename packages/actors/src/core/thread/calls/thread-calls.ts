@@ -2,9 +2,19 @@
 import type { CloseRequest } from '../../closing/close-stages.ts'
 import { rejectAsks } from '../../closing/shutdown.ts'
 import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
-import { byAll, byNode, list } from '../call-schemas.ts'
+import { byAll, byNode, type CalledThread, list } from '../call-schemas.ts'
+
+export type LostShard = [group: string, shard: number, shards: number]
+
+/** On the main thread: emits `shardLost` and returns true, if the program listens and stays to rebuild the shard. */
+export function emitShardLost(core: CalledThread, [group, shard, shards]: LostShard): boolean {
+  if (core.hasListener?.('shardLost') !== true || !core.phase.isStaying) return false
+  core.emit('shardLost', { group, shard, shards })
+  return true
+}
 
 export const threadCalls = {
+  shardLost: byAll(['text', 'whole', 'whole'], emitShardLost),
   emit: byNode((core, [event, data]: [string, unknown]) => core.platform.emit(event, data)),
   /** To a node's main thread: logs a line, unless another thread has sent the same text. */
   logOnce: byNode((core, [line]: [{ text: string }]) => core.stateChecks.logOnce(line)),
