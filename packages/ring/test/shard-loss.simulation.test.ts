@@ -83,9 +83,10 @@ async function crashAtRandom(cluster: SimulatedNodes): Promise<void> {
     expect(events.filter((shard, at) => !twice(shard, at)).toSorted(ascending), fault).toEqual(lost)
     events.length = 0
     for (const shard of lost) everLost.add(shard)
-    expect((await readAll(group)).map(({ isFilled, start }) => [isFilled, start]), fault).toEqual(
-      KEYS.map((_, shard) => [!lost.includes(shard), everLost.has(shard) ? 'shardLost' : 'new']),
-    )
+    expect(
+      (await readAll(group)).map(({ isFilled, start }) => [isFilled, start]),
+      fault,
+    ).toEqual(KEYS.map((_, shard) => [!lost.includes(shard), everLost.has(shard) ? 'shardLost' : 'new']))
     if (fault !== 'thread' && fault !== 'restart at once') await rejoin(victim)
     if (fault === 'two kills') await rejoin(second)
     await clock.sleep(1_000)
@@ -141,7 +142,9 @@ test('a shard with checkpoints still reports the loss of a node if it then loses
       await a.sleep(SETTLE_MS)
       const starts = await Promise.all(KEYS.map(key => group.at(key).ask.read()))
       expect(events).not.toEqual([])
-      expect(events.toSorted(ascending)).toEqual(starts.flatMap((start, shard) => (start === 'shardLost' ? [shard] : [])))
+      expect(events.toSorted(ascending)).toEqual(
+        starts.flatMap((start, shard) => (start === 'shardLost' ? [shard] : [])),
+      )
     },
     { nodes: 2 },
   ))

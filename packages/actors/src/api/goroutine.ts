@@ -4,12 +4,13 @@
 // A goroutine is an async function that any thread can run. Like a behavior, it is identified by its module and its
 // name. It has no deadline and no turn limit: it runs until it returns, throws, or is stopped. It exchanges values over
 // channels, asks actors through refs, and has its own mailbox.
-import type { Log } from './behavior.ts'
+import type { AnyBehavior, Log } from './behavior.ts'
 import type { Receiver, Sender } from './channel.ts'
 import { define } from '../core/behaviors/definition.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { type ActorId, InvalidCall, describeValue } from '../core/errors.ts'
 import { callable, goroutineValue } from '../core/goroutines/goroutine.ts'
+import type { Keyed } from './ref.ts'
 import type { Scope } from './scope.ts'
 
 /**
@@ -27,6 +28,8 @@ export interface GoContext<M = never> extends Scope {
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */
   readonly log: Log
+  /** Gives the handle of a sharded group, as `ctx.group` of a handler does. */
+  group<B extends AnyBehavior>(behavior: B, name?: string): Keyed<B>
   /**
    * Resolves after `ms` milliseconds. Rejects with ActorStopped if the goroutine is stopped meanwhile, and with Aborted if
    * `signal` is aborted. Pass `ctx.signal` to a sleep between two jobs, so that it does not delay a leave or an upgrade.

@@ -242,23 +242,28 @@ async function searchGroup(by: Pick<Context, 'lookup'>, kind: ReplicaKind, group
     )
   return status
 }
-/** True if `open` would found the group. Throws what `open` would throw if the group may be on nodes out of reach. */
-export async function isUnknownGroup(
+/**
+ * Resolves with `'unknown'` if `open` would found the group, and with `'no disk'` if it would refuse to for lack of a
+ * `dataDir`. Throws what `open` would throw if the group may be on nodes out of reach.
+ */
+export async function groupExistence(
   by: Pick<Context, 'lookup'>,
   kind: ReplicaKind,
   spec: GroupSpec,
-): Promise<boolean> {
+): Promise<'exists' | 'unknown' | 'no disk'> {
   // a search can miss a replica that is being moved, and a group that moves one has a supervisor
   const isSupervised = async (): Promise<boolean> =>
     (await by.lookup(groupSupervisor(kind, spec), spec.group)) !== undefined
-  if (await isSupervised()) return false
+  if (await isSupervised()) return 'exists'
   const { members, asked } = await searchGroup(by, kind, spec.group)
-  if (members.length > 0) return false
+  if (members.length > 0) return 'exists'
+  const unlessSupervised = async (hasDisks: boolean): ReturnType<typeof groupExistence> =>
+    (await isSupervised()) ? 'exists' : hasDisks || !spec.isDurable ? 'unknown' : 'no disk'
   const { node, dataDir } = environmentOf(by)
   // without its data folder a node has no data of any group, and `open` reports that
-  if (node === undefined) return (!spec.isDurable || dataDir !== undefined) && !(await isSupervised())
+  if (node === undefined) return await unlessSupervised(dataDir !== undefined)
   const { present, disks } = await planFounding(by, spec, asked)
-  return (!spec.isDurable || present.every(name => disks.answers.has(name))) && !(await isSupervised())
+  return await unlessSupervised(present.every(name => disks.answers.has(name)))
 }
 async function inspect(ctx: SupervisorContext, kind: ReplicaKind, isKey: boolean): Promise<GroupReport> {
   const until = clock(ctx) + ELECTION_WAIT_MS

@@ -17,7 +17,7 @@ import { clock, copyValue, isStoppingAll, type KeyHostOptions, plannedNodes, ret
 import { OVERLOAD } from './client/overload.ts'
 import { hasExpired, isRefusedForNodes, isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
-import { isUnknownGroup, supervisorOf } from './group-supervisor.ts'
+import { groupExistence, supervisorOf } from './group-supervisor.ts'
 import { nodesOf } from './node-replicas.ts'
 import { BEGIN, CALL, groupProxy } from './replica-client.ts'
 import type { GroupSpec } from './replica-spec.ts'
@@ -65,7 +65,7 @@ export async function openGroup(
     try {
       const opening = { ...spec, group, options }
       if (read === undefined) return await attempt(system, kind, b, opening, ownInit, key, onStalled)
-      const isUnknown = isRead(read) && (await isUnknownGroup(system, kind, opening))
+      const isUnknown = isRead(read) && (await groupExistence(system, kind, opening)) === 'unknown'
       return { answer: isUnknown ? answerFromNewState(system, b, ownInit, key!, read) : undefined } as never
     } catch (error) {
       // a close interrupts the attempt at any of its steps, each of which has an error of its own

@@ -25,7 +25,12 @@ export interface ShardKeys {
   /** Saves what the shard has of a key, if it `savesKeys`. */
   save?: ((key: string, kept?: KeptState) => void) | undefined
 }
-type SavedKey = readonly [child: UntypedRef | undefined, kept: KeptState | undefined, seen?: SeenTells | undefined, loss?: ShardKeys['loss']]
+type SavedKey = readonly [
+  child: UntypedRef | undefined,
+  kept: KeptState | undefined,
+  seen?: SeenTells | undefined,
+  loss?: ShardKeys['loss'],
+]
 
 /** The name under which `loss` is saved beside the keys. */
 export const LOSS_KEY = '\0loss'
@@ -40,7 +45,9 @@ function toSaved({ live, seenTells, loss }: ShardKeys, key: string, kept: KeptSt
 export function savedKeys(state: ShardKeys): Iterable<[string, SavedKey]> | undefined {
   const { savesKeys, live, kept, loss } = state
   if (savesKeys !== true) return undefined
-  return new Set([...live.keys(), ...kept.keys(), ...(loss ? [LOSS_KEY] : [])]).values().map(key => [key, toSaved(state, key, kept.get(key))])
+  return new Set([...live.keys(), ...kept.keys(), ...(loss ? [LOSS_KEY] : [])])
+    .values()
+    .map(key => [key, toSaved(state, key, kept.get(key))])
 }
 
 /** Sets `save`. */

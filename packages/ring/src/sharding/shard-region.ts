@@ -70,7 +70,12 @@ type Handlers = {
   seek(ctx: Ctx): Promise<void>
   opened(ctx: Ctx, wanted: GroupWire, by?: LocalCaller): GroupWire | undefined | Later<GroupWire | undefined>
   write(ctx: Ctx, by: string, table: Table): boolean
-  make(ctx: Ctx, coordinator: Ref<ShardCoordinator>, threads: readonly number[], replaces?: boolean): Later<Ref<Shard>[]>
+  make(
+    ctx: Ctx,
+    coordinator: Ref<ShardCoordinator>,
+    threads: readonly number[],
+    replaces?: boolean,
+  ): Later<Ref<Shard>[]>
   invite(ctx: Ctx, node: string, id: string): Later<boolean>
 }
 

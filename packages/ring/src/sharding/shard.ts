@@ -98,7 +98,11 @@ type Handlers = {
   opened(ctx: Ctx, key: string, child: UntypedRef | Refusal | undefined): void
   ended(ctx: Ctx, key: string, how?: Ended): void
   rest(ctx: Ctx, key: string, lastTurn?: number): Promise<void>
-  sweep(ctx: Ctx, request?: typeof ASK_FOR_IDLE | typeof REPLACES | typeof REPORT_LOSS, delayMs?: number): void | Promise<void>
+  sweep(
+    ctx: Ctx,
+    request?: typeof ASK_FOR_IDLE | typeof REPLACES | typeof REPORT_LOSS,
+    delayMs?: number,
+  ): void | Promise<void>
   report(ctx: Ctx, key?: string, has?: string, first?: FirstCall): ShardReport
   abandoned(ctx: Ctx): void
   gather(ctx: Ctx): void

@@ -34,6 +34,9 @@ export interface GroupOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+/** The goroutines of a group, or a function that makes the one for each thread. */
+export type GroupCalls = Iterable<unknown> | ((index: number, count: number) => unknown)
+
 /** The anchor never leaves its thread, so no other thread has to find its definition. */
 const ANCHOR = goroutineValue('troupe:goAll', 'goAll', ctx => {
   // Not `ctx.signal`: a request to end must leave the members time for their jobs.
@@ -50,11 +53,28 @@ interface Placement {
 }
 
 /** Runs the goroutines as a group, and resolves with their results. Throws InvalidCall or SystemClosed. */
-export function goAll(by: ScopeOwner, calls: Iterable<unknown>, options: GroupOptions = {}): Promise<unknown[]> {
+export function goAll(by: ScopeOwner, calls: GroupCalls, options: GroupOptions = {}): Promise<unknown[]> {
+  if (typeof calls === 'function') {
+    checkOptions('goAll with a function', options, ['signal'])
+    const on = goroutineThreads(by)
+    return goAll(
+      by,
+      on.keys().map(index => calls(index, on.length)),
+      { ...options, on },
+    )
+  }
   checkArguments(calls, options)
   const { signal } = options
   if (signal?.aborted === true) return paced(threadOf(by), by.cell, Promise.reject(abortedError(signal, 'no')))
   return refuseIfCancelled(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
+}
+
+/** Returns this process's host threads, except lost ones that have no replacement yet, or else the main thread. */
+function goroutineThreads(by: ScopeOwner): ThreadLocation[] {
+  const { platform, peers } = threadOf(by)
+  const hosts = new Set(Array.from({ length: platform.threads - 1 }, (_, n) => platform.current(n + 1)))
+  const usable = [...hosts].filter(thread => thread > 0 && !peers.hasLost(thread))
+  return (usable.length > 0 ? usable : [0]).map(thread => ({ thread }))
 }
 
 class GoroutineGroup implements WaitNode {

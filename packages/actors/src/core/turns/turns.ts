@@ -450,7 +450,7 @@ export function endTurns(cell: Cell, error: () => TroupeError): void {
     if (cell.context !== undefined) contextsOfCutTurns.add(cell.context)
     sendHeldAsks(cell.core)
     close(cell, turn)
-    turn.shields?.cut()
+    turn.shields?.cut(error)
     turn.context?.revoke()
     turn.asker?.fail(error())
   }

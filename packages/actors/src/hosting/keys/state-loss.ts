@@ -47,7 +47,8 @@ export function markSpawnedAfterLoss(ctx: Sends, child: AnyRef): void {
 /** Emits `shardLost` on the first node that listens, trying this one first. Resolves with false if none does. */
 export async function announceLostShard(ctx: Sends, ...lost: LostShard): Promise<boolean> {
   const { core } = receiver(ctx)
-  const offer = (thread: number): Promise<unknown> => core.noted(core.calls.ask(thread, 'shardLost', lost), 'a listener')
+  const offer = (thread: number): Promise<unknown> =>
+    core.noted(core.calls.ask(thread, 'shardLost', lost), 'a listener')
   if (core.platform.thread === 0 ? emitShardLost(core, lost) : await offer(0)) return true
   for (const { id, state, release } of core.nodes.others) {
     if (state !== 'up' || !supports(release, 'leaseReports')) continue

@@ -196,7 +196,9 @@ export class SimBehaviors {
     return {
       ...behavior,
       handlers: Object.fromEntries(handlers) as BehaviorValue['handlers'],
-      ...(started && { started: (ctx, why, reason) => this.#started(from, cellOf(ctx), why, () => started(ctx, why, reason)) }),
+      ...(started && {
+        started: (ctx, why, reason) => this.#started(from, cellOf(ctx), why, () => started(ctx, why, reason)),
+      }),
       ...(stopping && { stopping: (ctx, why) => this.#turn(cellOf(ctx), () => stopping(ctx, why)) }),
       ...(run && {
         [body]: (ctx, ...args) => this.#call(GoContext.cellOf(ctx as GoContext), 'body', args, () => run(ctx, ...args)),
