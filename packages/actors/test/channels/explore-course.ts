@@ -297,6 +297,9 @@ export class Course implements System {
     for (const thread of this.world.threads) if (!thread.lost && thread.core.timers.size > 0) thread.ring()
     this.world.settle()
     await new Promise(setImmediate)
+    // A home sends the end only in a microtask after its served receivers have confirmed their values.
+    this.world.settle()
+    await new Promise(setImmediate)
     for (const ends of this.ends) for (const end of ends) if (end !== undefined) this.world.collection.drop(chanOf(end))
     this.#collect()
     auditLeft(this)
