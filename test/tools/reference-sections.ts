@@ -117,7 +117,9 @@ const actors: Entry = {
       whole: ['resource', 'ResourceDefinition', 'Resource'],
       rows: ['ResourceScope'],
     },
-    { title: 'pool', whole: ['pool', 'PoolOptions', 'broadcast'] },
+    { title: 'pool', whole: ['pool', 'PoolOptions'] },
+    { title: 'perNode', whole: ['perNode'], rows: ['PerNode'] },
+    { title: 'broadcast', whole: ['broadcast', 'Broadcast'], rows: ['MemberReply'] },
     { title: 'wrapper', whole: ['wrapper', 'api/wrapper.ts#WrapperDefinition', 'Call'] },
     {
       title: 'Goroutines, and functions that block',

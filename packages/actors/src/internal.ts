@@ -14,6 +14,7 @@ export { namedFolder } from './disk/named-folder.ts'
 export { pendingRecovery } from './disk/pending-recovery.ts'
 export { type RecoveryRole, recoveryRole } from './disk/recovery-record.ts'
 export { SimDisk } from './disk/sim-disk.ts'
+export { EACH_KEY, EACH_SHARD, fanOut, slotKeys } from './hosting/broadcast/fan-out.ts'
 export { copyDataDirs, type DataCopy } from './hosting/data-copy.ts'
 export {
   clockOf,

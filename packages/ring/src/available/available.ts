@@ -330,7 +330,7 @@ export interface Owners {
  * ownersOf(posts).inspect()`.
  */
 export function ownersOf(group: AnyRef | Keyed<AnyBehavior>): Owners {
-  const ref = 'at' in group ? group.at('') : group
+  const ref = 'ask' in group ? group : group.at('')
   const owners: Owners = {
     inspect: () => askCall(ref, { handler: OWNERS, args: [] }) as Promise<readonly Owner[]>,
     replace: async node => void (await askCall(ref, { handler: REPLACE, args: [node] })),

@@ -32,6 +32,7 @@ import {
   slotOf,
 } from '@troupe/actors/hosting'
 import { behaviorOfProxy, closing, keyGate, perThread } from '@troupe/actors/internal'
+import { EACH_SHARD, fanOut, FLUSH, slotKeys, turnAway } from '@troupe/actors/internal'
 import { countActors } from './census.ts'
 import { closingError } from './closed.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'
@@ -97,6 +98,7 @@ export const shardProxy = behavior(import.meta, {
   handlers: {
     route(ctx, key: string, method: string, ...args: unknown[]): void | Promise<void> | Later<number> {
       if (method === FIND_HOST) return askForHost(ctx, key, args[0])
+      if (method === FLUSH && args[0] === EACH_SHARD) return sendToAllShards(ctx, args.slice(1)) as never
       if (method === CENSUS) return census(ctx, key, args[0] as CensusQuestion)
       const toHost = (proxy: HostProxy): void => ctx.forward(proxy.at(ANY), method, ...args)
       return forward(ctx, key, router => ctx.forward(router, 'route', key, method, ...args), toHost)
@@ -209,6 +211,16 @@ function askForHost(ctx: Ctx, key: string, firstCall: unknown): void {
   const router = routerOf(ctx, key)
   if (router === undefined) throw NoShard()
   ctx.forward(router, 'report', key, undefined, firstCall)
+}
+/** Passes a broadcast on, for a sender that does not know the number of shards. Later messages wait behind it. */
+async function sendToAllShards(ctx: Ctx, request: unknown[]): Promise<unknown> {
+  const { state } = ctx
+  state.holds = true
+  while (state.table.routers.length === 0) await waitForChange(ctx)
+  state.holds = false
+  if (state.table.isHosted === true) return turnAway(ctx)
+  const shardIds = state.table.routers.map(({ id }) => id)
+  return fanOut(ctx, slotKeys(shardIds.length), [FLUSH, ...request], () => undefined, shardIds)
 }
 function census(ctx: Ctx, key: string, question: CensusQuestion): void | Promise<void> | Later<number> {
   if (question === 'count') return countActors(ctx, ctx.state.table)

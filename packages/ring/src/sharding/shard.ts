@@ -37,10 +37,11 @@ import {
 import { carriedKeys, chooseDrainTarget, closing, FLUSH, handOver, isEnding, isWorking } from '@troupe/actors/internal'
 import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from '@troupe/actors/internal'
 import { singletonStanding, sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
-import { ACTOR_ENDS, type FetchOutcome, RETURNED } from '@troupe/actors/internal'
+import { ACTOR_ENDS, EACH_KEY, type FetchOutcome, RETURNED } from '@troupe/actors/internal'
 import { needsSingletonLock, turnAway } from '@troupe/actors/internal'
 import { markSpawnedAfterLoss } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
+import { returnedOf, sendToAwakeKeys } from './keys/awake-keys.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
 import type { KeyedActor, UntypedRef } from './keys/keyed-actor.ts'
@@ -203,8 +204,6 @@ function confirmEnd({ state }: Ctx, key: string, id: string): boolean {
   if (child?.id === id) child.stop().catch(() => {})
   return child?.id === id
 }
-/** The name under which the gate parks a key's `RETURNED` messages, apart from its later ones. */
-const returnedOf = (key: string): string => `${key}\0returned`
 
 const savesKeysOf = (inner: AnyBehavior): boolean => !isHosted(inner) && hasCheckpoint(inner)
 
@@ -258,6 +257,7 @@ function nextOwner(ctx: Ctx, { shards }: GroupSettings): string | undefined {
 
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
   return (ctx, key, method, ...args) => {
+    if (method === FLUSH && args[0] === EACH_KEY) return sendToAwakeKeys(ctx, settings.group, args.slice(1))
     if (method === FLUSH)
       return args[0] === ACTOR_ENDS
         ? confirmEnd(ctx, key, args[1] as string)

@@ -63,6 +63,10 @@ export interface RouterGate {
   putBackAll(): void
   /** True if messages for the key are parked. */
   has(key: string): boolean
+  /** Returns the keys for which messages are parked. */
+  waitingKeys(): Iterable<string>
+  /** True while messages are spilled, which a message for any key might overtake. */
+  readonly isSpilling: boolean
   /** Returns the key's messages to the router, which may then wake it. */
   release(key: string): void
   /** Counts a key as waking until the returned function is called, for one that takes its memory later. */
@@ -119,6 +123,12 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
   has(key: string): boolean {
     return this.#latest.has(key)
+  }
+  waitingKeys(): Iterable<string> {
+    return this.#latest.keys()
+  }
+  get isSpilling(): boolean {
+    return this.#spill !== undefined
   }
   hasMessageFrom(isSender: (from: From) => boolean): boolean {
     if (this.#spill?.messages.some((_, from) => isSender(from)) === true) return true

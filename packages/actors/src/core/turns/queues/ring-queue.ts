@@ -38,6 +38,13 @@ export class RingQueue<T> {
     this.count++
   }
 
+  /** Makes the newest item the oldest. The queue must not be empty. */
+  rotate(): void {
+    const newest = this.at(--this.count)
+    this.#slots[(this.#first + this.count) & (this.#slots.length - 1)] = undefined
+    this.insert(0, newest)
+  }
+
   /** Takes the oldest item. The queue must not be empty. */
   shift(): T {
     const slots = this.#slots

@@ -127,6 +127,12 @@ export class Scheduler {
     if (cell.loaded?.grantsLeases === true) this.#leaseServers.add(cell)
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
+  /** Runs `send`. The actors that it wakes go to the front of the queue. */
+  runFirst(send: () => void): void {
+    const { count } = this.#queue
+    send()
+    for (let woken = this.#queue.count - count; woken > 0; woken--) this.#queue.rotate()
+  }
   /** Queues a newly spawned child for its start. In a large spawn tree, deeper actors start first. */
   enqueueChild(cell: Cell, parent: Cell): void {
     const level = (cell.level = levelBelow(parent))

@@ -1,0 +1,70 @@
+// Keeps the replies of one shard to a broadcast until the reader takes them. It is an ordinary actor, so it moves away
+// from a node that leaves.
+//
+// Invariant: it ends when the reader has taken all outcomes, has stopped it, or has been silent for `MAX_SILENT_MINUTES`.
+import { behavior, type Later } from '../../api/behavior.ts'
+import type { Ref } from '../../api/ref.ts'
+import type { TroupeError } from '../../core/errors.ts'
+import { declareTraits } from '../declare-traits.ts'
+import { moduleAt } from '../pool-member.ts'
+
+/** A key's reply or error. This and the other types here are sent between nodes: the field names are fixed. */
+export type Outcome = { readonly key: string; readonly value?: unknown; readonly error?: TroupeError }
+export interface Batch {
+  outcomes: Outcome[]
+  bytes: number
+}
+export type Collector = Ref<typeof collector>
+/** A router's answer to a broadcast: who will have the outcomes, if there are any, and how many. */
+export interface Collected {
+  readonly collector?: Collector
+  readonly count: number
+  /** A shard gives its own id, and a proxy those of all shards. */
+  readonly shardIds: readonly string[]
+}
+
+export const MINUTE_MS = 60_000
+const MAX_SILENT_MINUTES = 5
+const BATCH_OUTCOMES = 512
+const BATCH_BYTES = 64 * 1024
+
+export const isFull = ({ outcomes, bytes }: Batch): boolean => outcomes.length >= BATCH_OUTCOMES || bytes >= BATCH_BYTES
+
+export const collector = behavior(moduleAt(import.meta), {
+  name: 'broadcast collector',
+  state: (untaken: number) => ({
+    untaken,
+    batches: [] as Batch[],
+    reader: undefined as Later<void> | undefined,
+    silentMinutes: 0,
+  }),
+  started(ctx, why) {
+    if (why === 'spawned') ctx.every(MINUTE_MS, 'age')
+    else if (why !== 'moved') ctx.stop() // its outcomes are lost
+  },
+  handlers: {
+    add({ state }, batch: Batch): void {
+      const last = state.batches.at(-1)
+      if (last === undefined || isFull(last)) state.batches.push(batch)
+      else {
+        last.outcomes.push(...batch.outcomes)
+        last.bytes += batch.bytes
+      }
+      state.reader?.resolve()
+      state.reader = undefined
+    },
+    /** Replies when there is something to take. */
+    wait: (ctx): void | Later<void> => (ctx.state.batches.length > 0 ? undefined : (ctx.state.reader = ctx.later())),
+    take(ctx): { readonly outcomes: Outcome[]; readonly hasMore: boolean } {
+      const { outcomes } = ctx.state.batches.shift()!
+      if ((ctx.state.untaken -= outcomes.length) === 0) ctx.stop()
+      return { outcomes, hasMore: ctx.state.batches.length > 0 }
+    },
+    /** The reader is still reading, perhaps from other collectors. */
+    keep: (ctx): void => void (ctx.state.silentMinutes = 0),
+    age(ctx): void {
+      if (ctx.state.reader === undefined && ++ctx.state.silentMinutes > MAX_SILENT_MINUTES + 1) ctx.stop()
+    },
+  },
+})
+declareTraits(collector, { label: 'broadcast collector', internal: true, expendable: ['add', 'wait', 'take', 'keep'] })

@@ -1,0 +1,189 @@
+// A router's part in a broadcast: it passes one message on to many keys, and gives their replies to a collector.
+//
+// Invariants:
+// - Each key's call takes the place of the broadcast among the router's messages, so the sender's order is kept.
+// - Each key's ask has the sender, call chain and deadline of the broadcast. Its outcome reaches the collector once.
+import type { Context as PublicContext, Later } from '../../api/behavior.ts'
+import type { AnyRef } from '../../api/ref.ts'
+import type { Address } from '../../core/actors/address.ts'
+import { Ask, type Asker, type Chain } from '../../core/actors/ask.ts'
+import { ROUTE } from '../../core/actors/keyed-ref.ts'
+import type { ActorRef } from '../../core/actors/ref.ts'
+import { handlerIn } from '../../core/behaviors/built-in.ts'
+import type { Context } from '../../core/context/context.ts'
+import type { TroupeError } from '../../core/errors.ts'
+import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../../core/frames/message.ts'
+import { slotOf } from '../../core/groups/key-slot.ts'
+import { receiver } from '../host.ts'
+import { spawnRoot } from '../recording/recorded.ts'
+import { threadScope } from '../thread-scope.ts'
+import type { HostingThread } from '../thread.ts'
+import { type Batch, collector, type Collected, type Collector, isFull, type Outcome } from './collector.ts'
+
+/** Arguments of `FLUSH`, which a shard of 0.8.0 answers with undefined. A method and its arguments follow them. */
+export const EACH_KEY = 'each key'
+/** For a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
+export const EACH_SHARD = 'each shard'
+
+/** By the number of shards: one key of each. */
+const keysByCount = new Map<number, readonly string[]>()
+
+/** Returns a key for each slot. A message with that key takes the same way as those for the slot's real keys. */
+export function slotKeys(count: number): readonly string[] {
+  if (keysByCount.has(count)) return keysByCount.get(count)!
+  const keys = new Map<number, string>()
+  for (let n = 0; keys.size < count; n++) keys.set(slotOf(String(n), count), String(n))
+  const bySlot = Array.from({ length: count }, (_, slot) => keys.get(slot)!)
+  return keysByCount.set(count, bySlot).get(count)!
+}
+
+/**
+ * In a router's `route`: sends `call`, a method and its arguments, to these keys. It goes straight to a key for which
+ * `actorOf` gives an actor, and otherwise through `route`. Return the result.
+ */
+export function fanOut(
+  ctx: Pick<PublicContext, 'lookup' | 'later'>,
+  keys: readonly string[],
+  call: readonly unknown[],
+  actorOf: (key: string) => AnyRef | undefined,
+  shardIds: readonly string[],
+): Later<Collected> | Collected | undefined {
+  const cell = receiver(ctx).cell!
+  const { from, asker, bytes, method: route } = (ctx as unknown as Context).turn!
+  if (keys.length === 0) return { count: 0, shardIds }
+  const [method, ...args] = call as [string, ...unknown[]]
+  const outcomes = asker && new Outcomes(receiver(ctx).core, asker, handlerIn(method), keys.length)
+  const head = (cell.core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS | (asker ? ASKED : 0)
+  const sendTo = (key: string): void => {
+    const actor = actorOf(key) as ActorRef | undefined
+    const ask = outcomes && new KeyAsk(outcomes, key, cell.address)
+    if (actor !== undefined) actor.sendForward(cell, ask ?? from, ask !== undefined, method, args)
+    else {
+      const queue = route.interleave
+        ? (cell.ensureExtra().interleavedQueue ??= cell.core.newMailbox())
+        : (cell.mailbox ??= cell.core.takeMailbox())
+      queue.unshift({ head, from: ask ?? from, argument: [key, ...call] }, bytes, undefined)
+    }
+  }
+  // If all shards went before their keys, the calls of a whole thread would wait at once, and burden the garbage collector.
+  cell.core.scheduler.runFirst(() => keys.forEach(sendTo))
+  if (outcomes === undefined) return undefined
+  const reply = ctx.later<Collected>()
+  outcomes.collector.then(
+    ref => reply.resolve({ collector: ref, count: keys.length, shardIds }),
+    (error: Error) => reply.reject(error),
+  )
+  return reply
+}
+
+/** Sends the outcomes of one fan-out to its collector, in batches. It stays on the thread of the asks. */
+class Outcomes {
+  readonly collector: Promise<Collector>
+  readonly asks: KeyAsk[] = []
+  readonly core: HostingThread
+  readonly broadcast: Asker
+  readonly method: string
+  readonly #cancelTimer: (() => void) | undefined
+  #batch: Batch | undefined = undefined
+  #missing: number
+
+  constructor(core: HostingThread, broadcast: Asker, method: string, count: number) {
+    this.core = core
+    this.broadcast = broadcast
+    this.method = method
+    this.#missing = count
+    this.collector = spawnRoot(threadScope(core), collector, count, { on: { thread: core.platform.thread } })
+    const expire = (): void => this.asks.forEach(ask => ask.expire())
+    if (broadcast.until < Infinity) this.#cancelTimer = core.later(broadcast.until - core.platform.now(), expire)
+  }
+  add(outcome: Outcome, bytes: number): void {
+    if (--this.#missing === 0) this.#cancelTimer?.()
+    if (this.#batch === undefined || isFull(this.#batch)) {
+      const batch = (this.#batch = { outcomes: [], bytes: 0 })
+      const send = (ref: Collector): void => {
+        if (this.#batch === batch) this.#batch = undefined
+        const { cell } = (ref as unknown as ActorRef).address
+        if (cell === undefined) return ref.tell.add(batch)
+        // The values are copies already.
+        const head = (this.core.platform.methods.intern('add') << METHOD_SHIFT) | ONE_ARGUMENT
+        this.core.deliver(cell, head, undefined, batch, batch.bytes)
+      }
+      // The reader names the shard if outcomes are missing.
+      this.collector.then(send).catch(() => {})
+    }
+    this.#batch.outcomes.push(outcome)
+    this.#batch.bytes += bytes
+  }
+}
+
+/** The ask to one key. It needs a promise and a number only if the reply is deferred, or comes from another thread. */
+class KeyAsk implements Asker {
+  readonly sender: Address | undefined
+  readonly chain: Chain | undefined
+  readonly startedAt: number
+  readonly until: number
+  settled = false
+  readonly #key: string
+  readonly #outcomes: Outcomes
+  #target: Address
+  #hasBegun = false
+  #relay: Relay | undefined = undefined
+
+  constructor(outcomes: Outcomes, key: string, router: Address) {
+    ;({ sender: this.sender, chain: this.chain, startedAt: this.startedAt, until: this.until } = outcomes.broadcast)
+    this.#key = key
+    this.#outcomes = outcomes
+    this.#target = router
+    outcomes.asks.push(this)
+  }
+  begin(): void {
+    this.#hasBegun = true
+  }
+  retarget(to: Address): void {
+    this.#target = to
+    this.#relay?.retarget(to)
+  }
+  handle(): { thread: number; number: number } {
+    this.begin()
+    return this.settled ? { thread: -1, number: -1 } : this.#defer().handle()
+  }
+  expire(): void {
+    if (!this.settled) this.#defer().fire()
+  }
+  reply(value: unknown, from: Address): void {
+    if (this.settled) return
+    const { core, method } = this.#outcomes
+    const isMeasured = typeof value !== 'number' && typeof value !== 'boolean' && value !== undefined
+    try {
+      if (isMeasured) value = core.copyFor(value, undefined)
+    } catch (error) {
+      return this.fail(core.failures.unsendable(error, `the reply of ${method}`, from.id, method, 'yes'))
+    }
+    this.#settle({ key: this.#key, value }, isMeasured ? core.copied.bytes : 0)
+  }
+  fail(error: TroupeError): void {
+    if (!this.settled) this.#settle({ key: this.#key, error }, 0)
+  }
+  #settle(outcome: Outcome, bytes: number): void {
+    this.settled = true
+    if (this.#relay?.settled === false) this.#relay.settle(undefined)
+    this.#outcomes.add(outcome, bytes)
+  }
+  #defer(): Relay {
+    if (this.#relay !== undefined) return this.#relay
+    const { core, method } = this.#outcomes
+    const relay = (this.#relay = new Relay(core, this.#target, method, this.sender, this.chain))
+    Object.assign(relay, { startedAt: this.startedAt, until: this.until, ran: this.#hasBegun ? 'unknown' : 'no' })
+    relay.promise().then(
+      value => this.reply(value, relay.target),
+      (error: TroupeError) => this.fail(error),
+    )
+    return relay
+  }
+}
+/** A leaving node waits for such an ask. */
+class Relay extends Ask {
+  override get isRelay(): boolean {
+    return true
+  }
+}

@@ -1,0 +1,174 @@
+// The reader's side of a broadcast to a group: it merges the replies of nodes, or of the shards' collectors.
+//
+// Invariants:
+// - Each node and each key gives one entry. A shard whose outcomes do not all arrive gives one more, with the error.
+// - Replies are fetched only while the reader waits, at most `MAX_FETCHES` batches at a time.
+// - When the reader leaves, each collector is stopped, also one that becomes known later.
+import type { ActorRef, AskLimits } from '../../core/actors/ref.ts'
+import {
+  Aborted,
+  ActorStopped,
+  BehaviorUnavailable,
+  InvalidCall,
+  type TroupeError,
+  withRan,
+} from '../../core/errors.ts'
+import { slotOf } from '../../core/groups/key-slot.ts'
+import { unowned } from '../detached.ts'
+import type { HostingThread } from '../thread.ts'
+import { type Collected, type Collector, MINUTE_MS, type Outcome } from './collector.ts'
+
+/**
+ * One result of a broadcast: a member's reply, a member's error, or the error of a shard whose remaining keys are unknown.
+ * In a `perNode` group, `key` is the name of the node.
+ */
+export type MemberReply<T> =
+  | { readonly key: string; readonly value: T; readonly error?: undefined; readonly shard?: undefined }
+  | { readonly key: string; readonly value?: undefined; readonly error: TroupeError; readonly shard?: undefined }
+  | { readonly key?: undefined; readonly value?: undefined; readonly error: TroupeError; readonly shard: number }
+
+const MAX_FETCHES = 8
+const OLD_SHARD = 'its node runs a version of Troupe without broadcasts to groups; update it'
+
+export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
+  readonly #core: HostingThread
+  readonly #group: string
+  readonly #limits: AskLimits
+  readonly #collectors = new Set<Collector>()
+  /** For each collector that has replies: a function that lets the next batch be fetched. */
+  readonly #fetchable: (() => void)[] = []
+  #replies: MemberReply<unknown>[] = []
+  /** The nodes and shards that have more to give. */
+  #open = 0
+  #fetches = 0
+  #status: 'unread' | 'reading' | 'closed' = 'unread'
+  #failure: { readonly error: unknown } | undefined = undefined
+  #wake: (() => void) | undefined = undefined
+  #keptAt: number
+  #all: Promise<MemberReply<unknown>[]> | undefined = undefined
+
+  constructor(core: HostingThread, group: string, limits: AskLimits) {
+    this.#core = core
+    this.#group = group
+    this.#limits = limits
+    this.#keptAt = core.platform.now()
+  }
+
+  addNode(key: string, reply: Promise<unknown>): void {
+    this.#track(
+      reply.then(value => void this.#replies.push({ key, value })),
+      error => this.#replies.push({ key, error }),
+    )
+  }
+  /** `id`: that of the shard to which the broadcast was sent. If that is lost, its replacement may answer. */
+  addShard(shard: number, id: string, answer: Promise<unknown>): void {
+    const name = `shard ${shard} of '${this.#group}'`
+    const read = async (collected: Collected | undefined): Promise<void> => {
+      if (collected === undefined) throw new BehaviorUnavailable(`${name}: ${OLD_SHARD}`, { ran: 'no' })
+      await this.#read(collected, true, outcomes => this.#replies.push(...(outcomes as never[])))
+      if (collected.shardIds[0] !== id) throw new ActorStopped(`${name} was lost with its keys`, { ran: 'unknown' })
+    }
+    this.#track((answer as Promise<Collected | undefined>).then(read), error => this.#replies.push({ shard, error }))
+  }
+  /** Takes the answer of a proxy, whose outcomes are the answers of all shards. */
+  addAllShards(answer: Promise<unknown>): void {
+    const read = (collected: Collected): Promise<void> =>
+      this.#read(collected, false, outcomes => {
+        for (const { key, value, error } of outcomes) {
+          const shard = slotOf(key, collected.count)
+          this.addShard(shard, collected.shardIds[shard]!, error ? Promise.reject(error) : Promise.resolve(value))
+        }
+      })
+    this.#track((answer as Promise<Collected>).then(read), error => (this.#failure = { error }))
+  }
+  #track(part: Promise<void>, onError: (error: TroupeError) => unknown): void {
+    this.#open++
+    void part.catch(onError).then(() => {
+      this.#open--
+      this.#wake?.()
+    })
+  }
+
+  /** Takes all outcomes of a collector. With `isPaced`, it does so only as the reader needs them. */
+  async #read({ collector, count }: Collected, isPaced: boolean, take: (outcomes: Outcome[]) => void): Promise<void> {
+    if (collector === undefined) return
+    const { deadline = this.#core.limits.askDeadline, signal } = this.#limits
+    const bound = collector as unknown as ActorRef
+    // The keys' asks end by the deadline, so the wait for their outcomes must last longer.
+    const { ask } = bound.with({ deadline: 2 * deadline, signal, lasting: true }) as unknown as Collector
+    const isWanted = (): boolean => !isPaced || this.#status !== 'closed'
+    if (isPaced) this.#collectors.add(collector)
+    try {
+      for (let hasMore = false; count > 0 && isWanted();) {
+        if (!hasMore) await ask.wait()
+        if (isPaced && isWanted()) await new Promise<void>(fetch => (this.#fetchable.push(fetch), this.#wake?.()))
+        if (!isWanted()) break
+        const batch = await ask.take().finally(() => isPaced && (this.#fetches--, this.#wake?.()))
+        take(batch.outcomes)
+        this.#wake?.()
+        count -= batch.outcomes.length
+        hasMore = batch.hasMore
+      }
+    } catch (error) {
+      throw withRan(error, 'unknown') // the keys have had the call
+    } finally {
+      this.#collectors.delete(collector)
+      if (count > 0) stopCollector({ collector })
+    }
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<MemberReply<unknown>> {
+    if (this.#status !== 'unread') throw new InvalidCall('broadcast: its replies can be read only once')
+    this.#status = 'reading'
+    try {
+      while (this.#open > 0 || this.#replies.length > 0) {
+        for (; this.#fetches < MAX_FETCHES && this.#fetchable.length > 0; this.#fetches++) this.#fetchable.shift()!()
+        if (this.#replies.length === 0)
+          await this.#core.noted(new Promise<void>(wake => (this.#wake = wake)), 'the replies to a broadcast')
+        const replies = this.#replies
+        this.#replies = []
+        for (const reply of replies) {
+          this.#check()
+          yield reply
+        }
+      }
+      this.#check()
+    } finally {
+      this.#status = 'closed'
+      for (const fetch of this.#fetchable.splice(0)) fetch()
+      for (const collector of this.#collectors) stopCollector({ collector })
+    }
+  }
+  /** Throws if the whole broadcast has failed. Otherwise keeps the collectors alive. */
+  #check(): void {
+    const { signal } = this.#limits
+    if (signal?.aborted)
+      throw new Aborted('broadcast: its signal was aborted', { cause: signal.reason, ran: 'unknown' })
+    if (this.#failure !== undefined) throw this.#failure.error
+    if (this.#core.platform.now() - this.#keptAt < MINUTE_MS) return
+    this.#keptAt = this.#core.platform.now()
+    for (const collector of this.#collectors) unowned(collector).tell.keep()
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- `await broadcast(…)` works as it does for a pool
+  then<A, B>(onValue?: (all: MemberReply<unknown>[]) => A, onError?: (error: unknown) => B): Promise<A | B> {
+    return (this.#all ??= this.#readAll()).then(onValue, onError)
+  }
+  async #readAll(): Promise<MemberReply<unknown>[]> {
+    const all: MemberReply<unknown>[] = []
+    for await (const reply of this) all.push(reply)
+    const failed = all.find(({ error }) => error !== undefined)
+    if (failed !== undefined)
+      throw withRan(failed.error, all.every(({ error }) => error?.ran === 'no') ? 'no' : 'unknown')
+    return all
+  }
+}
+
+/** Also takes a router's answer that comes too late. */
+export function stopCollector(answer: unknown): void {
+  const collector = (answer as Collected | undefined)?.collector
+  if (collector !== undefined)
+    unowned(collector)
+      .stop({ drain: false })
+      .catch(() => {})
+}

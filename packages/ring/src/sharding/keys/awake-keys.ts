@@ -1,0 +1,26 @@
+// A shard's part in `broadcast`: which of its keys get the call.
+//
+// Invariants:
+// - A key counts as awake if it has an actor, or if earlier messages wait for one.
+// - The call does not count as use of a key, or regular broadcasts would keep all keys in memory.
+import type { Context } from '@troupe/actors'
+import { isGone } from '@troupe/actors/hosting'
+import { fanOut, keyGate } from '@troupe/actors/internal'
+import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
+
+type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>
+
+/** The name under which the gate parks a key's `RETURNED` messages, apart from its later ones. */
+export const returnedOf = (key: string): string => `${key}\0returned`
+
+/** Handles `EACH_KEY`. `call` is a method and its arguments. */
+export function sendToAwakeKeys(ctx: ShardContext, group: string, call: unknown[]): unknown {
+  const { live } = ctx.state
+  const gate = keyGate(ctx, group)
+  const waking = [...gate.waitingKeys()].filter(key => !live.has(key) && !key.endsWith(returnedOf('')))
+  const actorOf = (key: string): UntypedRef | undefined => {
+    const actor = gate.isSpilling ? undefined : live.get(key)
+    return actor === undefined || actor.ending || isGone(ctx, actor.child) ? undefined : actor.child
+  }
+  return fanOut(ctx, [...live.keys(), ...waking], call, actorOf, [ctx.self.id])
+}
