@@ -277,7 +277,7 @@ const ring: Entry = {
       title: 'sharded',
       text: 'The guide is docs/actors/sharding.md.',
       whole: ['sharded', 'ShardOptions', 'groupOf', 'keyOf', 'singleton', 'SingletonOptions', 'copies'],
-      rows: ['shardTable'],
+      rows: ['shardOf', 'shardTable'],
     },
     {
       title: 'available',

@@ -51,7 +51,7 @@ export async function announceLostShard(ctx: Sends, ...lost: LostShard): Promise
     core.noted(core.calls.ask(thread, 'shardLost', lost), 'a listener')
   if (core.platform.thread === 0 ? emitShardLost(core, lost) : await offer(0)) return true
   for (const { id, state, release } of core.nodes.others) {
-    if (state !== 'up' || !supports(release, 'leaseReports')) continue
+    if (state !== 'up' || !supports(release, 'lostShards')) continue
     if (await offer(core.threadIds.number(`${id}/0`))) return true
   }
   return false
