@@ -145,6 +145,26 @@ describe.each(['plain', 'persistent'])('a %s singleton with a timer', kind => {
       expect([await reply, await runnersAfter(processes, 0)]).toEqual(['pong', ['b']])
     }))
 
+  test.each([[['outside']], [[]]])(
+    'runs in one process after its node has left (waiting outside the cluster: %j)',
+    waiting =>
+      withProcesses(async processes => {
+        const { cluster } = processes
+        const nodes = [await cluster.join(1), await cluster.join(1), await cluster.join(1)]
+        const systems = nodes.map(node => node.system)
+        for (const system of systems)
+          await system
+            .on('log', () => {})
+            .spawn(singleton(kind === 'plain' ? job : persistent(job), { init: 'cluster' }))
+        await processes.sleep(2_000)
+        processes.start()
+        for (const init of waiting) await start(processes, init)
+        expect(await runnersAfter(processes, 5_000)).toEqual(['cluster'])
+        await cluster.leave(nodes[0]!)
+        expect(await runnersAfter(processes, 15_000)).toEqual([waiting[0] ?? 'cluster'])
+      }),
+  )
+
   test('stops in a process that was taken for dead', () =>
     withProcesses(async processes => {
       const first = await start(processes, 'a')

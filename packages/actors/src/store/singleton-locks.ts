@@ -4,16 +4,19 @@
 // - A lone process needs no lock. It takes its places before its row lets a newcomer in (presence.ts).
 // - A place does not expire, so an outage changes nothing. It ends with its process, or when nobody asks about it any more.
 import type { PresenceView } from './presence.ts'
-import { type LockAnswer, type LockRequest, PIN_MS } from './process-tables.ts'
+import { type LockAnswer, LOCK_MS, type LockRequest, PIN_MS } from './process-tables.ts'
 
 /** The names of singletons are the keys of this group in the table of locks. */
 const GROUP = '~singleton'
 
-/** `lost` is the one answer after another process has taken this one for dead, and has got the lock. */
+/** A singleton that moves arrives without the lock. Within this time, the node that it has left gives that up. */
+const HANDOVER_MS = PIN_MS + LOCK_MS
+
+/** `lost` is the one answer after another process has got the lock: by taking this one for dead, or after a move. */
 export type SingletonStanding = 'first' | 'behind' | 'lost'
 
 export class SingletonLocks {
-  readonly #places = new Map<string, { askedAt: number; standing: SingletonStanding }>()
+  readonly #places = new Map<string, { askedAt: number; standing: SingletonStanding; losesAt?: number }>()
   readonly #firstView = Promise.withResolvers<void>()
   #isAlone = false
 
@@ -48,7 +51,8 @@ export class SingletonLocks {
       const place = this.#places.get(key)!
       if (action === 'unlock') this.#places.delete(key)
       else if (isHeld) place.standing = 'first'
-      else if (place.standing === 'first') place.standing = 'lost'
+      else if (place.standing === 'first' || now > (place.losesAt ??= now + HANDOVER_MS))
+        Object.assign(place, { standing: 'lost', losesAt: Infinity })
     }
   }
 }
