@@ -179,3 +179,18 @@ test('mistakes are refused', async () => {
     await expect(ref.ask.callAnother()).rejects.toThrow('it has no other keys')
   })
 })
+
+test.each([5, 41])('a close that overtakes the start of a singleton reports no fault: seed %i', seed =>
+  simulate(
+    seed,
+    async sim => {
+      const faults: string[] = []
+      sim.on('fault', ({ error }) => faults.push(error.message))
+      await sim.spawn(singleton(clock))
+      if (seed === 41) await sim.sleep(0.2)
+      await sim.close({ drain: false })
+      expect(faults).toEqual([])
+    },
+    { threads: 2 },
+  ),
+)

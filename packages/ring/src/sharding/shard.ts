@@ -372,7 +372,7 @@ async function startSingleton(ctx: Ctx, inner: AnyBehavior, settings: GroupSetti
       ?.child.stop()
       .catch(() => {})
   if (standing !== 'first' || live.has(SINGLETON_KEY) || !(await isPublished(ctx, settings.group))) return
-  if (!live.has(SINGLETON_KEY)) spawnActor(ctx, inner, settings, SINGLETON_KEY)
+  if (!live.has(SINGLETON_KEY) && !closing(ctx)()) spawnActor(ctx, inner, settings, SINGLETON_KEY)
 }
 
 function pauseSweeps(ctx: Ctx): void {
