@@ -1,5 +1,5 @@
 // A close skips the stages of messages if the system is idle. It must not take messages in transit for idleness.
-import { behavior, thread } from '@troupe/actors'
+import { behavior, goroutine, thread } from '@troupe/actors'
 import { simulate } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 
@@ -16,6 +16,21 @@ export const relay = behavior(import.meta, {
       next?.tell.pass(rest, stops)
       if (stops) ctx.stop()
     },
+  },
+})
+
+let jobSteps: string[] = []
+const job = goroutine(import.meta, 'idleClose.job', async ctx => {
+  jobSteps.push('begun')
+  await ctx.sleep(100)
+  jobSteps.push('ended')
+})
+export const scheduler = behavior(import.meta, {
+  name: 'scheduler',
+  state: () => ({}),
+  handlers: {
+    plan: (ctx, ms: number): void => void ctx.after(ms, 'start'),
+    start: ctx => void ctx.go(job(), { localName: 'job', kind: 'job' }),
   },
 })
 
@@ -55,4 +70,22 @@ test('an idle system closes in a few round trips', async () => {
     )
   }
   expect(totalMs / SEEDS).toBeLessThan(6)
+})
+
+test('a job whose timer is due while an idle system closes either runs to its end or does not begin', async () => {
+  const outcomes = new Set<string>()
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    jobSteps = []
+    await simulate(
+      seed,
+      async sim => {
+        await (await sim.spawn(scheduler, undefined, { on: thread(1) })).ask.plan(50)
+        await sim.sleep(52 - seed / 2)
+        await sim.close()
+      },
+      { threads: 3, latency: 1 },
+    )
+    outcomes.add(jobSteps.join())
+  }
+  expect([...outcomes].toSorted()).toEqual(['', 'begun,ended'])
 })

@@ -121,6 +121,8 @@ export class CloseStages {
   /** True until the stage `jobs`, as the messages that wait may start jobs, or queue them. */
   #sparesJobs = true
   hasCutWork = false
+  /** True while the close takes this thread for idle. A timer would start work for which the close no longer waits. */
+  holdsTimers = false
   readonly recalls: RecalledServices
   readonly dropped: DroppedMessages
   readonly accepted: AcceptedMessages
@@ -203,6 +205,7 @@ export class CloseStages {
       case 'idle':
         return this.#idleMark(request.threads)
       case 'messages':
+        this.holdsTimers = false
         return this.accepted[request.step]()
       case 'deliver':
         return this.accepted.deliver(request.withinMs)
@@ -228,6 +231,7 @@ export class CloseStages {
       case 'stop':
         return this.#stop(request.rank, request.graceMs)
       case 'flush':
+        this.holdsTimers = false
         return this.#flush(request.threads)
       case 'settle':
         return this.#messages?.handled(new Set(request.senders))
@@ -246,6 +250,7 @@ export class CloseStages {
 
   async #idleMark(threads: readonly number[]): Promise<string | undefined> {
     const mark = this.accepted.idleMark
+    this.holdsTimers = mark !== undefined
     if (mark !== undefined) await this.#flush(threads)
     return mark
   }

@@ -208,7 +208,6 @@ export class Close {
     }
     const first = await look(threads)
     if (first.includes(undefined) || (await look([])).some((mark, at) => mark !== first[at])) return false
-    // A job that a timer starts from now on counts in `hasHooks`, and is cut and reported.
     return this.#ending.threads().every(thread => threads.includes(thread))
   }
   /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */

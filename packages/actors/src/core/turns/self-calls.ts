@@ -30,6 +30,9 @@ export type TimerData = [
   waiting: boolean,
 ]
 
+/** How soon a timer tries again if a close holds it. */
+const HELD_RETRY_MS = 5
+
 /** Returns when a repeating timer that was `due` fires next. It keeps its phase, and skips the periods that it has missed. */
 export const nextPeriod = (due: number, period: number, now: number): number =>
   due + period * Math.max(1, Math.ceil((now - due) / period))
@@ -83,6 +86,7 @@ export class UserTimer extends TimerNode implements SelfCall {
   fire(): void {
     const { cell } = this
     const period = this.#period
+    if (cell.core.closeStages.holdsTimers) return cell.core.timers.set(this, cell.core.platform.now() + HELD_RETRY_MS)
     cell.extra!.touch()
     if (period !== undefined) {
       cell.core.timers.set(this, nextPeriod(this.due, period, cell.core.platform.now()))

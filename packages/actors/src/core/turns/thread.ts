@@ -48,6 +48,7 @@ export interface TurnThread extends ActorThread {
   readonly deadLetters: DeadLetters
   readonly stateChecks: ActorThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   readonly closeStages: {
+    readonly holdsTimers: boolean
     trackShields(cell: Cell, isOpen: boolean): void
     onOwedMessageTaken(): void
     readonly dropped: { onTell(group: string, method: string): void }
