@@ -170,3 +170,10 @@ test('a timer with other arguments replaces none', () =>
     for (const at of [1, 0]) await ref.move(thread(at))
     expect(await timersOf(sim, ref)).toEqual([2])
   }))
+
+test('at the first start, the timer of a piped result replaces none of the started hook', () =>
+  simulate(1, async sim => {
+    const ref = await sim.spawn(meter, { plan: 'after, and a pipe that sets an equal one' })
+    await sim.sleep(31_000)
+    expect(await ref.ask.count('late')).toBe(2)
+  }))

@@ -195,7 +195,7 @@ export class KeyLifecycle {
     const { cell, behavior, storedState, data, startReminders } = this.#activation
     const started = (): void => {
       // After a timeout, a hook may set a call's timer again from the state, with the time that is left.
-      replaceEarlierTimers(cell, this.#activation.hasInheritedWork)
+      replaceEarlierTimers(cell, this.#why, this.#activation.hasInheritedWork)
       if (this.#mayServe(this.#ownership.started(this.#conditions))) serve()
     }
     if (behavior.started === undefined) {

@@ -120,7 +120,7 @@ function needsCopy(init: unknown, cell: Cell): boolean {
 /** Takes the first checkpoint after the `started` hook, and then lets the actor run. */
 function hasStarted(cell: Cell, why: Started): void {
   if (cell.status !== 'starting') return
-  if (cell.loaded!.behavior.started !== undefined) replaceEarlierTimers(cell)
+  if (cell.loaded!.behavior.started !== undefined) replaceEarlierTimers(cell, why)
   noteState(cell)
   const error = threadOf(cell).checkpoints.started(cell)
   if (error === undefined) running(cell)

@@ -6,6 +6,7 @@
 // - Each of those stands for one call in a run of the hook, so two equal calls make two timers.
 // - A new timer of the hook replaces one that differs only in its ms, unless a message has set that. So a chain of timers
 //   that the hook begins stays single.
+import type { Started } from '../behaviors/definition.ts'
 import type { Chan } from '../channels/channel.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -124,9 +125,11 @@ export function survivesCancel(cell: Cell, timer: UserTimer, handle: TimerHandle
 }
 
 /** Called when `started` has ended. With `ofMessagesToo`, its timers also replace those that messages have set. */
-export function replaceEarlierTimers(cell: Cell, ofMessagesToo = false): void {
+export function replaceEarlierTimers(cell: Cell, why: Started, ofMessagesToo = false): void {
   const run = runs.get(cell)
-  if (run === undefined) return
+  runs.delete(cell)
+  const hasEarlierWork = why === 'moved' || why === 'revived' || ofMessagesToo
+  if (run === undefined || !hasEarlierWork) return
   // A node of 0.8.0 passes on neither the ms nor the origin of a one-shot timer.
   const isReplaced = (timer: UserTimer): boolean =>
     !timer.cancelled && timer.ms !== undefined && (ofMessagesToo || !timer.isAwaited)
@@ -135,7 +138,6 @@ export function replaceEarlierTimers(cell: Cell, ofMessagesToo = false): void {
     earlier?.cancel()
     if (earlier !== undefined) run.added.delete(timer)
   }
-  runs.delete(cell)
   // A chain has no timer while its piped result waits, whose handler will set the next one.
   if (cell.extra!.systemQueue?.some(call => !(call instanceof UserTimer)) === true)
     provisional.set(cell, new CallIndex<UserTimer>(cell.core, run.added, timer => timer.call))
