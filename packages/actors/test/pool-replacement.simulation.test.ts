@@ -189,3 +189,12 @@ test.each(['stop', 'drain', 'move'])('a pool can %s while calls wait for a repla
     { threads: 2 },
   ),
 )
+
+test('one burst of inputs that each stop a member does not stop the pool', LIMITS, () =>
+  search(async sim => {
+    const ref = await open(sim, { size: 2 })
+    for (const _ of range(30)) ref.tell.fail('stop')
+    await sim.sleep(5_000)
+    expect(await ref.ask.who('key')).toContain('converter')
+  }),
+)
