@@ -1,6 +1,16 @@
 // Replies that race their caller's abort or deadline: those of a long poll, and those with a producer's receiver.
-import { behavior, type Channel, goroutine, node, type Place, type Ref, type Sender, thread } from '@troupe/actors'
-import { simulateNodes } from '@troupe/actors/testing'
+import {
+  behavior,
+  type Channel,
+  goroutine,
+  node,
+  type Place,
+  type Receiver,
+  type Ref,
+  type Sender,
+  thread,
+} from '@troupe/actors'
+import { simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 
 const ROUNDS = 40
@@ -48,6 +58,31 @@ const inbox = behavior(import.meta, {
   },
 })
 const poller = goroutine(import.meta, 'lateReplies.poller', (_ctx, from: Ref<typeof inbox>) => from.ask.poll(1_000))
+const three = goroutine(import.meta, 'lateReplies.three', async (_ctx, out: Sender<number>) => {
+  for (const n of [1, 2, 3]) await out.send(n)
+})
+const payments = behavior(import.meta, { name: 'lateReplies.payments', state: () => ({}), handlers: { charge() {} } })
+type Step = 'tell' | 'ask' | 'take' | 'try to take all' | 'pause'
+const desk = behavior(import.meta, {
+  name: 'lateReplies.desk',
+  state: (init: { orders: Channel<unknown>; payments: Ref<typeof payments> }) => init,
+  handlers: {
+    async next({ state: { orders, payments } }, steps: Step[]) {
+      const taken = []
+      for (const step of steps) {
+        if (step === 'tell') payments.tell.charge()
+        else if (step === 'ask') await payments.ask.charge()
+        else if (step === 'take') taken.push((await orders.receive()).value)
+        else if (step === 'pause') await pause(300)
+        else for (let got; (got = orders.tryReceive());) taken.push(got.value)
+      }
+      return taken
+    },
+    addStream: ctx => ctx.state.orders.trySend(ctx.produce(three)),
+    tell: ctx => ctx.state.payments.tell.charge(),
+  },
+  options: { next: { cancellable: true, interleave: true } },
+})
 let pause: (ms: number) => Promise<unknown>
 
 /** Sends one value in each round, ever closer to the moment at which the caller gives up, and counts their fates. */
@@ -143,3 +178,41 @@ test.for([thread(1), node('b', 1)])('a value goes back if its caller was stopped
     { nodes: 2, threads: 1 },
   ),
 )
+
+describe.for([thread(0), thread(1), node('b')])('after a late reply from %j', on => {
+  const withDesk = (run: (sim: Simulation, orders: Channel<unknown>, ref: Ref<typeof desk>) => Promise<void>) =>
+    simulateNodes(
+      1,
+      async cluster => {
+        const sim = cluster.system('a').on('deadLetter', () => {})
+        pause = ms => sim.sleep(ms)
+        const orders = sim.channel<unknown>({ capacity: 3 })
+        await run(sim, orders, await sim.spawn(desk, { orders, payments: await sim.spawn(payments) }, { on }))
+      },
+      { nodes: 2, threads: 1 },
+    )
+
+  test.for<[string, Step[], number[]]>([
+    ['all values of a batch go back', ['take', 'try to take all', 'pause'], [1, 2, 3]],
+    ['a value goes back if the turn has sent only before it', ['ask', 'tell', 'take', 'pause'], [1, 2, 3]],
+    ['a value that a tell may have passed on does not go back', ['take', 'pause', 'tell'], [2, 3]],
+    ['a value that an ask may have passed on does not go back', ['take', 'ask', 'pause'], [2, 3]],
+  ])('%s', ([, steps, left]) =>
+    withDesk(async (sim, orders, ref) => {
+      for (const n of [1, 2, 3]) await orders.send(n)
+      await expect(ref.with({ deadline: 100 }).ask.next(steps)).rejects.toMatchObject({ code: 'expired' })
+      await ref.ask.tell() // the tell of another turn does not count
+      await sim.sleep(1_000)
+      orders.close()
+      expect(await Array.fromAsync(orders)).toEqual(left)
+    }),
+  )
+  test('a stream that goes back to its channel can still be read', () =>
+    withDesk(async (sim, orders, ref) => {
+      await ref.ask.addStream()
+      await expect(ref.with({ deadline: 100 }).ask.next(['take', 'pause'])).rejects.toMatchObject({ code: 'expired' })
+      await sim.sleep(1_000)
+      const { value } = await orders.receive({ deadline: 1_000 })
+      expect(await Array.fromAsync(value as Receiver<number>)).toEqual([1, 2, 3])
+    }))
+})

@@ -277,12 +277,14 @@ export class Ask extends TimerNode implements Asker {
   #late(value: unknown): void {
     if (this.#hooks?.crossedReplies !== undefined) return void this.#hooks.crossedReplies.push(value)
     this.#answeredLate(undefined)
-    if (this.#hooks?.onLateReply === undefined) this.core.channels.discardReply(value)
-    if (this.#lateNumber < 0) return
-    const { reportsLateReply, followers, lateNumber, onLateReply } = this.#hooks!
-    if (reportsLateReply && value !== undefined)
-      void this.core.cancellations.returnLateReply(this, lateNumber, followers, value)
-    onLateReply?.(value)
+    const [hooks, number, { channels, cancellations }] = [this.#hooks, this.#lateNumber, this.core]
+    // This ends the streams in the reply, so it must spare one that goes back to its channel.
+    const discard = (): void => {
+      if (hooks?.onLateReply === undefined) channels.discardReply(value)
+      else if (number >= 0) hooks.onLateReply(value)
+    }
+    if (number < 0 || !hooks!.reportsLateReply || value === undefined) return discard()
+    void cancellations.returnLateReply(this, number, hooks!.followers, value).then(isTaken => isTaken || discard())
   }
   #answeredLate(error: TroupeError | undefined): void {
     if (this.#lateNumber >= 0) this.core.asks.forgetLate(this.#lateNumber)

@@ -31,7 +31,7 @@ export interface ActorThread extends BehaviorThread {
     /** Cancels an ask at its handler, if that is cancellable. */
     withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): Withdrawal | Promise<Withdrawal>
     isDeclared(ask: Ask): boolean
-    returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<void>
+    returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<boolean>
   }
   readonly channels: { discardReply(reply: unknown): void }
   /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */

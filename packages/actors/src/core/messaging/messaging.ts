@@ -85,6 +85,7 @@ export abstract class Messaging implements RefReceiver {
     this.sentMessages = (this.sentMessages + 1) | 0
     const extra = owner?.extra
     if (extra !== undefined) extra.hasSent = true
+    if (owner?.loaded?.hasCancellable === true) cancellationOf(owner as Cell)?.noteSend()
     if (cell === undefined || (extra !== undefined && extra.holds)) {
       return this.#tellIndirect(this.routes.of(to), owner, method, shape, argument)
     }
@@ -224,6 +225,8 @@ export abstract class Messaging implements RefReceiver {
     const extra = (owner as Cell | undefined)?.extra
     if (extra?.recorded !== undefined) refuseToWait(owner, 'ask')
     if (extra !== undefined) extra.hasSent = true
+    const cancellation = owner?.loaded?.hasCancellable === true ? cancellationOf(owner as Cell) : undefined
+    cancellation?.noteSend()
     core.checkEarlyReply?.(owner, 'ask', argument)
 
     const turn = owner?.current
@@ -242,7 +245,7 @@ export abstract class Messaging implements RefReceiver {
     if (limits?.signal !== undefined) ask.follow(limits.signal)
     limits?.['~onAsk']?.(ask)
     if (isDetached) ask.detach()
-    else if (owner?.loaded?.hasCancellable === true) cancellationOf(owner as Cell)?.scope.addAsk(ask)
+    else cancellation?.scope.addAsk(ask)
 
     // A transaction refuses an ask to an actor that it holds, and the asks of a turn that it has taken back.
     const transactions = extra?.transactions

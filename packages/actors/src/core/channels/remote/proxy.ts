@@ -183,7 +183,7 @@ export class Proxy extends TimerNode {
   }
   /** Returns a value to the home. False if the home is lost. */
   putBack(value: HeldValue): boolean {
-    return this.#post(frame.PUT_BACK, 0, value)
+    return this.#post(frame.PUT_BACK, 0, packable(value))
   }
   /** True if a value for a stopped receiver may still arrive. A thread that ends polls this before it unregisters. */
   awaitsLateValue(): boolean {

@@ -78,7 +78,7 @@ export class CancellableAsk extends TimerNode implements Asker {
   reason: TroupeError | undefined = undefined
   /** True from the start of the turn until it ends or pipes. All its waits are then taken to be awaited. */
   ownsWork = false
-  /** True once the turn has sent to a channel. It may have passed on what it has taken, which must then not go back. */
+  /** True once the turn has sent anything after it took a value. It may have passed that on, which must then not go back. */
   #hasSent = false
   /** The values that the turn has taken from channels, which would be lost with its reply. */
   readonly #taken: { readonly chan: Source; readonly value: unknown }[] = []
@@ -170,7 +170,7 @@ export class CancellableAsk extends TimerNode implements Asker {
   noteReceive(result: Promise<object>, cases: object): void {
     const end = (got?: { case?: string; done?: true; value?: unknown }): void => {
       const chan = got && (cases as Record<string, { chan: Source } | undefined>)[got.case!]?.chan
-      if (chan !== undefined && 'done' in got! && got.done !== true) this.#taken.push({ chan, value: got.value })
+      if (chan !== undefined && 'done' in got!) this.noteTaken(chan, got)
       if (this.#receiving === receiving) this.#receiving = undefined
     }
     const receiving = (this.#receiving = result.then(end, () => end()))
@@ -182,8 +182,12 @@ export class CancellableAsk extends TimerNode implements Asker {
     // Another thread may have chosen the receive already.
     return Promise.resolve(this.#receiving).then(() => this.#taken.length > 0 && ended)
   }
+  noteTaken(chan: Source, { done, value }: { done?: true | undefined; value?: unknown }): void {
+    if (done !== true) this.#taken.push({ chan, value })
+  }
+  /** Called for each tell, ask or send of the turn. */
   noteSend(): void {
-    this.#hasSent = true
+    this.#hasSent = this.#taken.length > 0
   }
   disownWork(): void {
     this.ownsWork = false

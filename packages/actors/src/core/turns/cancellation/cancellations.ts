@@ -154,8 +154,8 @@ export class Cancellations {
   isDeclared({ via, target, method }: Ask): boolean {
     return declaresCancellable(layersIn((via ?? target).protocol).at(-1)!.name, method)
   }
-  /** Sends a late reply back to the threads that have had its ask. It is a dead letter unless one of them takes it. */
-  async returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<void> {
+  /** Sends a late reply back to the threads that have had its ask. Unless one takes it, it is a dead letter, and the result false. */
+  async returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<boolean> {
     const { calls, deadLetters, nodes, platform } = this.#core
     const offer = async (thread: number): Promise<unknown> => {
       if (thread === platform.thread) return this.takeBack(thread, number, reply)
@@ -165,5 +165,6 @@ export class Cancellations {
     }
     const answers = await Promise.all(followers.map(thread => offer(thread).catch(() => false)))
     if (!answers.includes(true)) deadLetters.add(ask.target, ask.method, 'expired', undefined, ask.via?.userKey)
+    return answers.includes(true)
   }
 }
