@@ -7,7 +7,14 @@ import { tables } from '../wire/tables.ts'
 test('each behavior is internal and has a label, but for those with readable names', () => {
   const names = Object.keys(tables().behaviors)
   expect(names.filter(name => traitsOf(name)?.internal !== true)).toEqual(['decisions', 'lock server'])
-  expect(names.filter(name => displayBehavior(name) === name)).toEqual(['broadcast collector', 'decisions', 'lock server', 'per-node host', 'per-node proxy', 'shard table'])
+  expect(names.filter(name => displayBehavior(name) === name)).toEqual([
+    'broadcast collector',
+    'decisions',
+    'lock server',
+    'per-node host',
+    'per-node proxy',
+    'shard table',
+  ])
 })
 
 test('each layer has a label, but for those that users write', () => {

@@ -63,7 +63,7 @@ export {
   refreshLiveAnswers,
 } from './hosting/keys/local-actor.ts'
 export { type StateShape, withShape } from './core/actors/state-shape.ts'
-export { ACTOR_ENDS, RETURNED } from './core/behaviors/built-in.ts'
+export { ACTOR_ENDS, RETURNED, returnedOf } from './core/behaviors/built-in.ts'
 export { ownGroup } from './hosting/keys/own-group.ts'
 export { servesKey } from './hosting/keys/served-key.ts'
 export { announceLostShard, earlierLeases, isPersistent } from './hosting/keys/state-loss.ts'

@@ -41,7 +41,7 @@ import { ACTOR_ENDS, EACH_KEY, type FetchOutcome, RETURNED } from '@troupe/actor
 import { needsSingletonLock, turnAway } from '@troupe/actors/internal'
 import { markSpawnedAfterLoss } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
-import { returnedOf, sendToAwakeKeys } from './keys/awake-keys.ts'
+import { sendToAwakeKeys } from './keys/awake-keys.ts'
 import { type LiveKeysWire, packLiveKeys, unpackLiveKeys } from './keys/live-keys.ts'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
 import type { KeyedActor, UntypedRef } from './keys/keyed-actor.ts'

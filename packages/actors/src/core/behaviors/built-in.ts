@@ -38,6 +38,8 @@ export const PASSIVATE_IF_IDLE = 'idle'
 export const ACTOR_ENDS = 'ends'
 /** Wraps a message that an ending actor returns to its shard. The arguments are the actor's id, the method and its own. */
 export const RETURNED = '~returned'
+/** The name under which a router parks a key's `RETURNED` messages, apart from its later ones. */
+export const returnedOf = (key: string): string => `${key}\0returned`
 
 const CALLER_PREFIX = '~as '
 /**

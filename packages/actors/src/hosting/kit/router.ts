@@ -6,7 +6,7 @@
 import type { AnyBehavior, Context } from '../../api/behavior.ts'
 import type { Ref } from '../../api/ref.ts'
 import { readCall, writeCall } from '../../core/actors/call.ts'
-import { ACTOR_ENDS, FLUSH, RETURNED } from '../../core/behaviors/built-in.ts'
+import { ACTOR_ENDS, FLUSH, RETURNED, returnedOf } from '../../core/behaviors/built-in.ts'
 import { SystemClosed } from '../../core/errors.ts'
 import { declareTraits } from '../declare-traits.ts'
 import { composed, keyed, openStoreFor, persistentName, rulesOf } from '../hosted.ts'
@@ -166,5 +166,3 @@ function confirmEnd({ state }: Ctx, key: string, id: string): boolean {
   if (actor?.id === id) actor.stop().catch(() => {})
   return actor?.id === id
 }
-/** The name under which the gate parks a key's `RETURNED` messages, apart from its later ones. */
-const returnedOf = (key: string): string => `${key}\0returned`

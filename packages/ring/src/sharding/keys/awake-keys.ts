@@ -5,13 +5,10 @@
 // - The call does not count as use of a key, or regular broadcasts would keep all keys in memory.
 import type { Context } from '@troupe/actors'
 import { isGone } from '@troupe/actors/hosting'
-import { fanOut, keyGate } from '@troupe/actors/internal'
+import { fanOut, keyGate, returnedOf } from '@troupe/actors/internal'
 import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
 
 type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>
-
-/** The name under which the gate parks a key's `RETURNED` messages, apart from its later ones. */
-export const returnedOf = (key: string): string => `${key}\0returned`
 
 /** Handles `EACH_KEY`. `call` is a method and its arguments. */
 export function sendToAwakeKeys(ctx: ShardContext, group: string, call: unknown[]): unknown {
