@@ -37,7 +37,7 @@ import {
 import { carriedKeys, chooseDrainTarget, closing, FLUSH, handOver, isEnding, isWorking } from '@troupe/actors/internal'
 import { keyGate, openTurnOf, PASSIVATE_IF_IDLE, persistentName, retryLog } from '@troupe/actors/internal'
 import { singletonStanding, sitesWithCode, stopIfIdle, stopOrphans, unpipe } from '@troupe/actors/internal'
-import { ACTOR_ENDS, EACH_KEY, type FetchOutcome, RETURNED } from '@troupe/actors/internal'
+import { ACTOR_ENDS, EACH_KEY, type FetchOutcome, RETURNED, returnedOf } from '@troupe/actors/internal'
 import { needsSingletonLock, turnAway } from '@troupe/actors/internal'
 import { markSpawnedAfterLoss } from '@troupe/actors/internal'
 import { ownersByRing } from './allocation.ts'
