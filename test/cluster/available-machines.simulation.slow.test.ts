@@ -4,7 +4,7 @@ import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { available, type AvailableOptions, ownersOf, sharded } from '@troupe/ring'
 import { mergeable, set } from '@troupe/ring/mergeable'
 import { expect, test, vi } from 'vitest'
-import { Random } from '../../packages/paxos/test/simulation/random.ts'
+import { Random } from '../../packages/paxos/test/fixtures/random.ts'
 import { ReplicaStore } from '../../packages/ring/test/fixtures/replica-internals.ts'
 import { eraseDisk } from '../harness/disks.ts'
 

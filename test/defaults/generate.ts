@@ -3,7 +3,7 @@
 // Invariants:
 // - No ask waits long enough to expire, and each backlog fits into the default deadline of SIGTERM. So no loss has an excuse.
 // - Each program uses a random part of the kinds of steps. With all at once, few of them would meet.
-import { Random } from '../../packages/paxos/test/simulation/random.ts'
+import { Random } from '../../packages/paxos/test/fixtures/random.ts'
 import { type Actor, HANG_MS, type Program, PUBLISHER, type Step, type Work } from './program.ts'
 
 const GROUPS = ['sharded', 'persistent'] as const

@@ -7,7 +7,7 @@ import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { mergeable } from '@troupe/ring/mergeable'
 import { expect, expectTypeOf, test } from 'vitest'
-import { receiver } from '../../packages/actors/src/hosting/host.ts'
+import { receiver } from '../../packages/actors/test/fixtures/display-names.ts'
 
 const Unwilling = refusal<string>('unwilling')
 const user = identity<{ name: string }>('user')

@@ -15,7 +15,7 @@ import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
-import { frameworks } from '../../packages/actors/test/http/frameworks.ts'
+import { frameworks } from '../../packages/actors/test/fixtures/frameworks.ts'
 import { doorsTo, HOSTS, type Room, type room as banning } from '../feeds/room.ts'
 import { approval, bank, payment, room, said, SECRET, user } from './members.ts'
 

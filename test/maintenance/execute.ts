@@ -1,7 +1,7 @@
 // Carries out a plan on simulated nodes with simulated disks, and reports the promises that the product has broken.
 import { InvalidCall, type ReplicaMoveOptions, TroupeError } from '@troupe/actors'
 import { type SimulatedNodes, type Simulation, SimulationFailed } from '@troupe/actors/testing'
-import { Random } from '../../packages/paxos/test/simulation/random.ts'
+import { Random } from '../../packages/paxos/test/fixtures/random.ts'
 import { copyDisk, eraseDisk, simulateWithDisks } from '../harness/disks.ts'
 import { problemsIn, type Step, stepFor } from './advice.ts'
 import { application, type Call } from './application.ts'

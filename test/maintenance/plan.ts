@@ -4,7 +4,7 @@
 // Invariants:
 // - A node starts with an empty disk only while a node that remembers the cluster is up.
 // - A careless operator never restores as many disks as a group has replicas, which would be a deliberate rollback.
-import { Random } from '../../packages/paxos/test/simulation/random.ts'
+import { Random } from '../../packages/paxos/test/fixtures/random.ts'
 
 export type Group = 'plain' | 'locks' | `${'awake' | 'sleepy'}/${string}`
 export type Ending = 'leave' | 'close' | 'kill'

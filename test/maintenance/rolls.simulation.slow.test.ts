@@ -4,7 +4,7 @@ import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
-import { Random } from '../../packages/paxos/test/simulation/random.ts'
+import { Random } from '../../packages/paxos/test/fixtures/random.ts'
 import { restart, simulateWithDisks } from '../harness/disks.ts'
 import { seedsFrom } from '../harness/first-seed.ts'
 

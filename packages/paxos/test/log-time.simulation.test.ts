@@ -4,7 +4,7 @@ import { type AnyBehavior, behavior, type Context, createSystem } from '@troupe/
 import { declareTraits } from '@troupe/actors/hosting'
 import { afterAll, expect, test } from 'vitest'
 import { DrivenGroup } from './fixtures/driven-group.ts'
-import { Random } from './simulation/random.ts'
+import { Random } from './fixtures/random.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 100)
 const HOUR_MS = 3_600_000

@@ -13,7 +13,7 @@ import { groupStatus, startReplica } from '../src/hosting/group-status.ts'
 import type { ReplicaSpec } from '../src/hosting/replica-spec.ts'
 import { account } from './fixtures/replicated-actors.ts'
 import { SimDisk } from './simulation/disk.ts'
-import { Random } from './simulation/random.ts'
+import { Random } from './fixtures/random.ts'
 
 const kind = replica(account, undefined)
 

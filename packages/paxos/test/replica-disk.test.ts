@@ -3,7 +3,7 @@ import type { ReplicaEffect } from '@troupe/paxos'
 import { expect, test } from 'vitest'
 import { Store } from '../src/disk/store.ts'
 import { SimDisk } from './simulation/disk.ts'
-import { Random } from './simulation/random.ts'
+import { Random } from './fixtures/random.ts'
 
 type Effect = ReplicaEffect<string, string>
 const ballot = { round: 1, node: 'a' }

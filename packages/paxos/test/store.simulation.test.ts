@@ -8,7 +8,7 @@ import { StoreError } from '@troupe/actors/hosting'
 import { Store } from '../src/disk/store.ts'
 import { founders } from '../src/membership.ts'
 import { SimDisk } from './simulation/disk.ts'
-import { Random } from './simulation/random.ts'
+import { Random } from './fixtures/random.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 150)
 type Effect = StoreEffect<Uint8Array>

@@ -1,6 +1,6 @@
 // The simulated disk, with the faults that only the tests of the store and of replicas need.
 import { SimDisk as Disk } from '@troupe/actors/internal'
-import type { Random } from './random.ts'
+import type { Random } from '../fixtures/random.ts'
 
 export class SimDisk extends Disk {
   readonly #random: Random

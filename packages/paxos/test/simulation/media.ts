@@ -3,7 +3,7 @@
 import { type ReplicaDisk, salvaged, type Stored, stored, type StoreEffect } from '@troupe/paxos'
 import { Store } from '../../src/disk/store.ts'
 import { SimDisk } from './disk.ts'
-import type { Random } from './random.ts'
+import type { Random } from '../fixtures/random.ts'
 import type { Command } from './key-values.ts'
 import type { Broken, Effect } from './world.ts'
 

@@ -3,7 +3,7 @@
 import { judge, register } from '@troupe/actors/testing'
 import type { ReadMode } from '@troupe/paxos'
 import { Clients } from './clients.ts'
-import { Random } from './random.ts'
+import { Random } from '../fixtures/random.ts'
 import { type Broken, type Host, Violation, World } from './world.ts'
 
 const FAULTY = 1_500

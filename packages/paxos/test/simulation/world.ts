@@ -16,7 +16,7 @@ import { compareBallots } from '../../src/ballot.ts'
 import { Agenda } from './agenda.ts'
 import { type Command, KeyValues } from './key-values.ts'
 import { type Delivered, type Medium, PlainMedium, StoreMedium } from './media.ts'
-import { Random } from './random.ts'
+import { Random } from '../fixtures/random.ts'
 
 export type Effect = ReplicaEffect<Command, unknown>
 export type Event = ReplicaEvent<Command>
