@@ -15,7 +15,8 @@ const NAMES = Object.keys(ROWS) as RowName[]
 /** The public names that need no row, by the reason. */
 const WITHOUT_ROW = {
   'is code of its process, or makes it': `available balancePolicy behavior broadcast bytes checked chunks decisions event
-    goroutine identity lockServer offload persistent pool replicated resource shardTable singleton takes workflow wrapper`,
+    goroutine identity lockServer offload perNode persistent pool replicated resource shardTable singleton takes workflow
+    wrapper`,
   'holds a function or a promise of its caller': 'Decree Replica progress settled',
   'holds files, sockets or threads': 'createSystem openStore postgres sharedSystem sqlite',
   'is for one turn or one call': 'moved rows',
@@ -23,7 +24,7 @@ const WITHOUT_ROW = {
   'is part of a LockTable': 'Lock',
   'returns plain data or nothing': `ALL backup backupStore codec copyStore countKeys declareRefusals deleteRuns
     fencingToken findKeys forget forwarded importActors keyOf keysOf postgresSchema readReplicated remind retryRuns select
-    transaction trySelect`,
+    shardOf transaction trySelect`,
 }
 const isErrorClass = (value: unknown): boolean =>
   typeof value === 'function' && (value.prototype instanceof Error || 'is' in value)

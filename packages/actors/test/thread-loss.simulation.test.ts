@@ -158,5 +158,5 @@ test('options that make no sense are refused', async () => {
   const run = (options: object) => simulate(1, () => {}, options)
   await expect(run({ replaceThreads: 'yes' })).rejects.toThrow('simulate: replaceThreads is')
   await expect(run({ blockedAfter: -1 })).rejects.toThrow('simulate: blockedAfter is -1')
-  await expect(run({ endWhileInspected: true })).rejects.toThrow('endWhileInspected')
+  await expect(run({ endBlocked: 1 })).rejects.toThrow('endBlocked')
 })
