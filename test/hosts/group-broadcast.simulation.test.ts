@@ -1,6 +1,6 @@
 // `broadcast` to sharded and `perNode` groups, against a plain model under moves, joins, leaves and kills.
 import { AskCycle, behavior, broadcast, identity, type MemberReply, perNode, refusal } from '@troupe/actors'
-import { environmentOf, slotOf } from '@troupe/actors/hosting'
+import { environmentOf, keyedHost, slotOf } from '@troupe/actors/hosting'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
@@ -34,6 +34,7 @@ const member = behavior(import.meta, {
     tellAll: (ctx, n: number): void => broadcast.tell(ctx.group(member), 'add', n),
   },
 })
+const twoRouters = keyedHost(import.meta, { name: 'two routers', routers: () => ['x', 'y'] })
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n)
 const keysOf = (count: number): string[] => range(count).map(n => `key ${n}`)
 const sortedKeys = (replies: readonly MemberReply<unknown>[]): unknown[] => replies.map(({ key }) => key!).toSorted()
@@ -124,7 +125,7 @@ test.for([...new Set([...SEEDS, 8])])(
     }),
 )
 
-test.for(SEEDS)('each node gets each broadcast once and in order, while nodes join and leave: seed %i', seed =>
+test.for(SEEDS)('each node gets each broadcast once and in order, and a join or leave fails none: seed %i', seed =>
   simulateNodes(seed, async cluster => {
     const a = cluster.system('a')
     const nodes = await a.spawn(perNode(member))
@@ -137,13 +138,12 @@ test.for(SEEDS)('each node gets each broadcast once and in order, while nodes jo
       await a.sleep(40 * a.random())
     }
     const all = (await Promise.all(streams)).flat()
-    await a.sleep(1_000) // until this node knows that b has left
-    expect(all.filter(({ key, error }) => error !== undefined && key !== 'b')).toEqual([])
+    expect(all.filter(({ error }) => error !== undefined)).toEqual([])
     const seen = new Map((await broadcast(nodes, 'seen')).map(({ key, value }) => [key, value]))
     const odd = range(streams.length).map(n => 2 * n + 1)
     const ofD = odd.slice(odd.length - all.filter(({ key }) => key === 'd').length)
     expect(seen).toEqual(new Map(Object.entries({ a: odd, c: range(2 * streams.length), d: ofD })))
-    const ofB = all.filter(({ key, error }) => key === 'b' && error === undefined)
+    const ofB = all.filter(({ key }) => key === 'b')
     expect(ofB.map(({ value }) => value)).toEqual(range(ofB.length).map(n => n + 1))
   }),
 )
@@ -236,6 +236,7 @@ test('hosts that cannot broadcast refuse', () =>
     const groups = [
       await a.spawn(sharded(replicated(counter))),
       await a.spawn(sharded(available(counter, { durable: false }))),
+      await a.spawn(twoRouters(counter, 'kit')),
     ]
     for (const group of groups) {
       expect(() => broadcast(group, 'get')).toThrow('call each key with at(key)')

@@ -3,7 +3,7 @@ import { behavior, goroutine, node, perNode, type PerNode, pool, wrapper } from 
 import { environmentOf, pinToNode } from '@troupe/actors/hosting'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
-import { sharded } from '@troupe/ring'
+import { sharded, singleton } from '@troupe/ring'
 import { beforeEach, expect, test } from 'vitest'
 
 /** What the actors have done, as `WHAT NODE`. */
@@ -112,6 +112,18 @@ test("a node's own spawn replaces the actor that another node has started with a
     await cluster.system('b').spawn(perNode(local, { init: 'of b' }))
     await cluster.system('a').sleep(100)
     expect([await ref.ask.label(), await ref.at('b').ask.label()]).toEqual(['of a', 'of b'])
+  }))
+
+test('no ref but that of a perNode group has the method at', () =>
+  simulate(1, async sim => {
+    const ref = await sim.spawn(perNode(local))
+    expect([ref, ref.with({ deadline: 1 })].map(one => 'at' in one)).toEqual([true, true])
+    const others = [
+      ref.at('b'),
+      await sim.spawn(singleton(holder)),
+      (await sim.spawn(sharded(local, { name: 'keys' }))).at(''),
+    ]
+    expect(others.map(one => 'at' in one)).toEqual([false, false, false])
   }))
 
 test('a ref that is sent, moved or stored reaches the node of its holder', () =>

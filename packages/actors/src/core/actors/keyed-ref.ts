@@ -31,6 +31,8 @@ export const ROUTE = 'route'
 export const STOP_KEY = 'stopKey'
 /** The router's handler for a deduplicated tell. It takes (key, from, number, method, ...args). */
 export const ROUTE_ONCE = 'routeOnce'
+/** The name of the behavior of a `perNode` group's proxy. */
+export const NODE_PROXY = 'per-node proxy'
 
 /** The members of a group of keyed actors that its refs use to route messages. */
 export interface KeyedGroup {
@@ -83,6 +85,8 @@ export class RoutedRef extends ActorRef {
     this.protocol = protocol
     this.group = group
     this.key = key
+    // Other refs must lack `at`, as programs tell a group from a ref by that method.
+    if (key === '' && group.protocol.name === NODE_PROXY) Object.defineProperty(this, 'at', { value: refOnNode })
   }
 
   override get id(): ActorId {
@@ -113,10 +117,6 @@ export class RoutedRef extends ActorRef {
   }
   override bound(owner: LiveActor | undefined, limits = this.limits): RoutedRef {
     return new RoutedRef(this.group, this.protocol, this.key, owner, limits)
-  }
-  /** Returns the ref of another key, with the same options. Only the type of a `perNode` ref shows this method. */
-  at(key: string): RoutedRef {
-    return new KeyedRefs(this.group, this.protocol, this.owner).at(key).bound(this.owner, this.limits)
   }
   /**
    * Returns the router or proxy for a message whose arguments begin with the key. In nested groups (such as a sharded
@@ -320,6 +320,10 @@ export class RoutedRef extends ActorRef {
   }
 }
 
+/** The method `at` of a `perNode` group's ref. Returns the ref of the named node's actor, with the same options. */
+function refOnNode(this: RoutedRef, node: string): RoutedRef {
+  return new KeyedRefs(this.group, this.protocol, this.owner).at(node).bound(this.owner, this.limits)
+}
 function digestOf(core: ActorThread, args: readonly unknown[]): string {
   try {
     return new ValueHasher(core).hash(args).toString(36)

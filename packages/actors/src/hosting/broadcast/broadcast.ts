@@ -96,9 +96,9 @@ function send(
   const nodes = core.nodes.hosting.filter(node => hasImported(node, base))
   if (isPerNode(to)) {
     const own = core.platform.node?.hosts === false ? [] : [{ id: core.threadIds.self }]
-    for (const name of new Set([...own, ...nodes].map(({ id }) => nameOf(id)))) {
+    for (const [name, id] of new Map([...own, ...nodes].map(({ id }) => [nameOf(id), id]))) {
       const ref = new RoutedRef(group, protocol, name, owner, limits)
-      if (isAsk) stream.addNode(name, ref.askUnknown(call[0], call.slice(1)))
+      if (isAsk) stream.addNode(id, ref.askUnknown(call[0], call.slice(1)))
       else ref.tellUnknown(call[0], call.slice(1))
     }
     return stream

@@ -1,7 +1,7 @@
 // The reader's side of a broadcast to a group: it merges the replies of nodes, or of the shards' collectors.
 //
 // Invariants:
-// - Each node and each key gives one entry. A shard whose outcomes do not all arrive gives one more, with the error.
+// - Each member gives one entry. A shard whose outcomes do not all arrive gives one more, with the error.
 // - Replies are fetched only while the reader waits, at most `MAX_FETCHES` batches at a time.
 // - When the reader leaves, each collector is stopped, also one that becomes known later.
 import type { ActorRef, AskLimits } from '../../core/actors/ref.ts'
@@ -14,6 +14,8 @@ import {
   withRan,
 } from '../../core/errors.ts'
 import { slotOf } from '../../core/groups/key-slot.ts'
+import type { NodeInfo } from '../../core/peers/node-settings.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
 import { unowned } from '../detached.ts'
 import type { HostingThread } from '../thread.ts'
 import { type Collected, type Collector, MINUTE_MS, type Outcome } from './collector.ts'
@@ -54,10 +56,15 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     this.#keptAt = core.platform.now()
   }
 
-  addNode(key: string, reply: Promise<unknown>): void {
+  /** A node whose actor has ended because the node leaves is no longer a member, so it gives no entry. */
+  addNode(id: string, reply: Promise<unknown>): void {
+    const key = nameOf(id)
+    const isLeaving = (node: NodeInfo): boolean => node.id === id && (node.state === 'leaving' || node.state === 'left')
+    const hasLeft = (error: TroupeError): boolean =>
+      error instanceof ActorStopped && error.ran === 'no' && this.#core.nodes.all.some(isLeaving)
     this.#track(
       reply.then(value => void this.#replies.push({ key, value })),
-      error => this.#replies.push({ key, error }),
+      error => hasLeft(error) || this.#replies.push({ key, error }),
     )
   }
   /** `id`: that of the shard to which the broadcast was sent. If that is lost, its replacement may answer. */
