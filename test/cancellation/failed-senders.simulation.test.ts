@@ -110,7 +110,7 @@ const PROGRAMS: Record<string, Program> = {
 /** A channel's capacity, and the place of its reader. By default, that is the program. */
 const READERS: [number, Place?][] = [[0], [4], [4, thread(1)], [2, node('b', 1)]]
 
-describe.for([thread(0), thread(1), node('b')])('with the senders on %j', on => {
+describe.for([thread(0), thread(1), node('b')])('a channel whose sending goroutines can fail, on %j', on => {
   test.for(Object.entries(PROGRAMS))('%s', ([, [start, expected]]) =>
     staged(async sim => {
       for (const [capacity, readerOn] of READERS) {
@@ -131,7 +131,7 @@ describe.for([thread(0), thread(1), node('b')])('with the senders on %j', on => 
       await sim.go(call(read, channel), { on }).done
       expect(notes).toEqual([1, 2, 'boom'])
     }))
-  test.for(['after a job', 'before its first job'])('a worker that throws %s leaves the others their queue', when =>
+  test.for(['after a job', 'before its first job'])('a worker that throws %s does not fail the job queue of the other workers', when =>
     staged(async sim => {
       const jobs = sim.channel<number>({ capacity: 4 })
       const work = (_ctx: GoContext, from: Whole) => (when === 'after a job' ? from.receive().then(throws) : throws())
@@ -154,7 +154,7 @@ describe.for([thread(0), thread(1), node('b')])('with the senders on %j', on => 
       expect(await channel.receive()).toEqual({ value: 1 })
       await expect(channel.receive({ deadline: 500 })).rejects.toThrow('no value within')
     }))
-  test('a goroutine that was given a task does not fail its mailbox', () =>
+  test("a failing goroutine that was given another's task does not fail that task's mailbox", () =>
     staged(async sim => {
       const task = sim.go(
         call(ctx => read(ctx, ctx.mailbox as AsyncIterable<number>)),
@@ -166,7 +166,7 @@ describe.for([thread(0), thread(1), node('b')])('with the senders on %j', on => 
     }))
 })
 
-test("a failure outlasts the leave of the channel's node", () =>
+test('a channel that a sender has failed stays failed after its node has left', () =>
   staged(async (sim, cluster) => {
     const channel = (await sim.go(
       call(async ctx => ctx.channel<number>({ capacity: 4 })),

@@ -123,30 +123,30 @@ async function poll(
   return counts
 }
 
-describe.for([thread(0), thread(1), node('b')])('with the handler on %j', on => {
+describe.for([thread(0), thread(1), node('b')])('a channel value that a cancelled or expired ask has taken, with the handler on %j', on => {
   test.for([
     ['abort', 10],
     ['deadline', 0],
-  ] as const)('the %s of a long poll loses no value', async ([how, workMs]) => {
+  ] as const)('is not lost at the %s of a long poll', async ([how, workMs]) => {
     const { returned, kept, reported } = await poll(on, how, workMs)
     expect([returned + kept, reported]).toEqual([ROUNDS, 0])
     expect([returned, kept]).not.toContain(0)
   })
   test.for(['poll', 'pollField'] as const)(
-    'a value in a reply that comes long after the deadline goes back: %s',
+    'returns to its channel from a reply that comes long after the deadline: %s',
     async handler => {
       expect(await poll(on, 'deadline', 200, handler)).toEqual({ returned: 0, kept: ROUNDS, reported: 0 })
     },
   )
   test.for(['work', 'passOn'] as const)(
-    'a value that the handler has used does not go back, and is reported: %s',
+    'does not return to its channel if the handler has used it, and is reported: %s',
     async handler => {
       const { returned, kept, reported } = await poll(on, 'deadline', 200, handler)
       expect([returned, kept + reported]).toEqual([0, ROUNDS])
       expect(kept).toBeLessThan(ROUNDS - 5)
     },
   )
-  test('a producer whose receiver is in a late reply is stopped', () =>
+  test('stops its producer, if it is the receiver of one and the reply is late', () =>
     simulateNodes(
       1,
       async cluster => {
@@ -162,7 +162,7 @@ describe.for([thread(0), thread(1), node('b')])('with the handler on %j', on => 
     ))
 })
 
-test.for([thread(1), node('b', 1)])('a value goes back if its caller was stopped, with the handler on %j', on =>
+test.for([thread(1), node('b', 1)])('a channel value in a reply returns to its channel if the caller was stopped, with the handler on %j', on =>
   simulateNodes(
     1,
     async cluster => {

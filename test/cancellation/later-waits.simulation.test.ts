@@ -193,7 +193,7 @@ test.for(['plain', 'cancellable'] as const)('a %s handler frees its slot in a sh
   }),
 )
 
-test('a job that logs ctx.signal.aborted during a move runs once', () =>
+test('a job that reads ctx.signal.aborted during a move still runs only once', () =>
   staged(async sim => {
     const code = codeOf(ctx => ctx.sleep(1_000).then(() => note(ctx.signal.aborted)))
     const ref = await sim.spawn(owner, [[code, { kind: 'job' }]])
@@ -201,7 +201,7 @@ test('a job that logs ctx.signal.aborted during a move runs once', () =>
     expect([notes, reports]).toEqual([[true], []])
   }))
 
-describe('the warning of a refused wait', () => {
+describe('the warning that a channel operation was refused after a stop or cancellation', () => {
   type Form = (channel: Channel<number>, ctx: GoContext) => Promise<unknown>
   const REPORTED: Record<string, Form> = {
     send: channel => channel.send(1),

@@ -71,7 +71,7 @@ const HOSTS: Record<string, (sim: Simulation) => Promise<{ ask: { tryAll(): Prom
   available: sim => sim.spawn(available(trier, { durable: false, copies: 1 })),
   pool: sim => sim.spawn(pool(trier, { size: 1 })),
 }
-test.for(Object.entries(HOSTS))('ctx.go needs a kind with a localName, and a localName in started: %s', ([, spawn]) =>
+test.for(Object.entries(HOSTS))('ctx.go requires the option kind with a localName, and requires a localName in the started hook: %s', ([, spawn]) =>
   staged(async sim => {
     await (await spawn(sim)).ask.tryAll()
     await sim.sleep(100)
@@ -110,7 +110,7 @@ const deferring = behavior(import.meta, {
   started: (ctx: Context) => void pause(10).then(() => ctx.go(endless)),
   handlers: {},
 })
-test('the log warns if a move doubles a goroutine that a callback of started begins', () =>
+test('the log warns if a move duplicates a goroutine that a callback of the started hook starts', () =>
   staged(async sim => {
     const ref = await sim.spawn(deferring)
     await sim.sleep(100).then(() => ref.move(node('b')))

@@ -133,7 +133,7 @@ test("a producer among a service's arguments outlasts a failed run, and ends wit
     expect([notes, reports]).toEqual([[0, 1, 2, 'closed'], ['restart']])
   }))
 
-describe('when a service moves', () => {
+describe('when a service goroutine moves with its actor', () => {
   const moved = (body: (ctx: GoContext) => Promise<unknown>, forMs: number): Promise<void> =>
     staged(async sim => {
       const code = codeOf(ctx =>
@@ -160,11 +160,11 @@ describe('when a service moves', () => {
     await moved(ctx => Array.fromAsync(ctx.produce(naturals).values({ signal: ctx.signal })), 500)
     expect(notes).toEqual(['closed', 'ran', 'again'])
   })
-  test("such a producer that sends nothing is cut after 20 s, which aborts its sender's signal", async () => {
+  test("a producer that ignores its signal and sends nothing is terminated after 20 s, which aborts its sender's signal", async () => {
     await moved(ctx => read(ctx, (_, out) => pause(60_000, out.signal)), 20_500)
     expect(notes).toEqual(['ran', 'again', expect.stringContaining('pass its ctx.signal to the sleep or receive')])
   })
-  test('such a producer delivers the value that it was fetching', async () => {
+  test('a producer that ignores its signal still delivers the value that it was fetching', async () => {
     const poll = async (_ctx: GoContext, out: Sender<number>): Promise<void> => {
       for (let job = 1; ; job++) await pause(500).then(() => out.send(job))
     }

@@ -70,7 +70,7 @@ describe.for(CASES)('%s loses no job that takes %s ms to load (case %#)', ([how,
   )
 })
 
-test('a ticker whose channel drops values is stopped in its sleep', () =>
+test('a ticker goroutine whose channel drops values is stopped during its sleep', () =>
   staged(async sim => {
     ;[left, loadMs, starts] = [[], 60_000, 0]
     const options = { capacity: 1, overflow: 'dropNewest' } as const
@@ -88,7 +88,7 @@ test('a ticker whose channel drops values is stopped in its sleep', () =>
     expect([starts, reports]).toEqual([2, []])
   }))
 
-test('a leave cuts a service that ignores its signal between two jobs', () =>
+test("a node's leave terminates a service goroutine that ignores its signal between two jobs", () =>
   staged(async (sim, cluster) => {
     const jobs = sim.channel<number>({ capacity: JOBS.length })
     for (const job of JOBS) await jobs.send(job)

@@ -67,7 +67,7 @@ test("a node's folder restores all its actors, and only its owner can read it", 
   expect(await addToAll(restored)).toEqual([2, 2, 2])
 })
 
-test('a restore has each tell from a replicated actor to a persistent one together with its cause', async () => {
+test('a restored backup has a tell from a replicated actor to a persistent one exactly if it has the turn that sent it', async () => {
   const spawn = async (system: System) =>
     [
       (await system.spawn(sharded(persistent(tally), { name: 'tallies', shards: 1 }))).at('key'),
@@ -90,7 +90,7 @@ test('a restore has each tell from a replicated actor to a persistent one togeth
   await expect.poll(() => receiver.ask.count(), { timeout: 5_000 }).toBe(await sender.ask.count())
 })
 
-test('the backup of a system that is no node is a dataDir, and names the files that it lacks', async () => {
+test('the backup of a system without a cluster is usable as a dataDir, and names the files that it lacks', async () => {
   await using system = await createSystem({ threads: 0, dataDir: at('data') })
   await addPersistent(system)
   writeFileSync(at('data', 'notes.txt'), '')

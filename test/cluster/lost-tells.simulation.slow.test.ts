@@ -87,7 +87,7 @@ test('a tell to a key that cannot be opened', async () => {
   })
 })
 
-test('tells beyond the limit of a gateway wait while the group is silent, and arrive afterwards', async () => {
+test("tells beyond the limit of a group's proxy wait while the group does not answer, and arrive afterwards", async () => {
   await simulateNodes(
     1,
     async cluster => {

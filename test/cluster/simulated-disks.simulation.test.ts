@@ -80,7 +80,7 @@ test('with the option node, simulate keeps durable actors over a restart', () =>
     PRODUCTION,
   ))
 
-test('durable replicas outlast the leaves of disturb', () =>
+test('durable replicas survive the random node leaves of disturb()', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -93,7 +93,7 @@ test('durable replicas outlast the leaves of disturb', () =>
     { disturb: true, nodes: 2 },
   ))
 
-test('a kill keeps what a store has synced, and can lose the rest', async () => {
+test('killing a simulated node keeps what its store has synced, and can lose the rest', async () => {
   const writer = behavior(import.meta, {
     name: 'writer',
     state: () => 0,

@@ -61,7 +61,7 @@ test('one without an upgrade stays, and says why', async () => {
   expect(await ref.ask.add(1)).toBe(6)
 })
 
-test('a raised version without an upgrade is not spawned while a node runs the older one', async () => {
+test('a behavior with a higher version and no upgrade function is not spawned while a node runs the older version', async () => {
   const ahead = behavior(import.meta, { name: 'behind', version: 2, state: () => 0, handlers: {} })
   const refusal = /version 2 of 'behind' has no upgrade.*version 1 would end with node [bc]/
   await expect(system.spawn(ahead)).rejects.toThrow(refusal)

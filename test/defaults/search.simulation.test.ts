@@ -15,7 +15,7 @@ const KNOWN_SEEDS = [
 ]
 
 test.for([...new Set([...KNOWN_SEEDS, ...seedsFrom(1, SEEDS)])])(
-  'the program of seed %i loses no message and no state',
+  'the random program of seed %i loses no message and no state',
   async seed => expect(await execute(generate(seed))).toEqual([]),
 )
 
@@ -24,7 +24,7 @@ test.for([
   { ids: [1, 1, 2], counts: [1, 2, 3], rule: 'a message runs twice' },
   { ids: [2, 1], counts: [1, 2], rule: 'messages change their order' },
   { ids: [1, 2], counts: [1, 1], rule: 'a state is lost' },
-])('the model reports that $rule', ({ ids, counts, rule }) => {
+])('the reference model of an actor detects that $rule', ({ ids, counts, rule }) => {
   const model = new ActorModel({ name: 'actor', host: 'plain', hasStartedHook: false })
   model.start(0)
   for (const id of [1, 2]) model.call(id, { do: 'count' }, 0)

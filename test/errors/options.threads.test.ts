@@ -274,11 +274,11 @@ test.for<[string, () => unknown, string]>([
   ['an empty key of a client', () => remote.with({ idempotencyKey: '' }), 'idempotencyKey'],
   ['a signal in place of options', () => channel.receive(signal as Any), 'receive: '],
   ['a promise of options', () => createSystem(Promise.resolve({}) as Any), 'a promise'],
-])('%s would have no effect, and is refused', async ([, call, wanted]) => {
+])('the option %s would have no effect, and is refused', async ([, call, wanted]) => {
   expect(await refusalOf(call, undefined)).toContain(wanted)
 })
 
-describe('the message', () => {
+describe('the error message about a wrong option', () => {
   test.for([
     [
       { dedline: 1 },
@@ -291,18 +291,18 @@ describe('the message', () => {
     [{ deadline: '100' }, "with: deadline is the string '100'; it must be a number above 0"],
   ] as const)('for %o', ([options, text]) => expect(() => ref.with(options as Any)).toThrow(text))
 
-  test('lists the valid words', () => {
+  test('lists the valid values', () => {
     expect(() => client('http://localhost', { calls: 'ws' as Any })).toThrow('it must be one of http, websocket')
   })
 })
 
-test('an undefined option is absent, whatever its name', async () => {
+test('an option that is undefined counts as absent, even if its name is unknown', async () => {
   expect(await ref.with({ deadline: undefined, timeout: undefined } as Any).ask.visits()).toBe(0)
   expect(nats({ servers: 'localhost', tls: { ca: undefined } as Any })).toHaveProperty('module')
   await inTurn((ctx, o) => stored.remind(ctx, 'run', o))({ in: 1e9, at: undefined, zone: undefined })
 })
 
-test('objects that are more than options pass where the manual passes them', async () => {
+test('objects with further properties are accepted as options wherever the manual passes them', async () => {
   await using served = await dashboard(system)
   expect((await connect(served).view('nodes')).nodes).toHaveLength(1)
   expect([shop].map(stored.persistent)).toHaveLength(1)

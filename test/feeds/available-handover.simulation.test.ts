@@ -107,12 +107,12 @@ async function expectNoLoss(one: Case): Promise<void> {
   await simulateNodes(one.seed, run, { nodes: 4, threads: 1, steps: 5_000_000 }).finally(() => web?.restoreGlobals())
 }
 
-test.for(CASES)('no subscriber misses an event at a $change, with $copies copies (seed $seed)', expectNoLoss)
+test.for(CASES)('no subscriber of an available actor misses an event at a $change, with $copies copies (seed $seed)', expectNoLoss)
 test.for(['join', 'leave'] as const)('a subscription beyond the first 1,000 misses no event at a %s', change =>
   expectNoLoss({ change, copies: 3, seed: 1, hasSharedSubscription: true }),
 )
 
-test("a program gets the next copy's events if the followed one is killed while it hands over", () =>
+test('a subscriber gets the events of the next replica if the one that it follows is killed during a handover', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -73,7 +73,7 @@ function logsOf(sim: Simulation): string[] {
   return logs
 }
 
-test('an actor gets the event that follows its spawn, on any threads', () =>
+test('a subscriber gets an event that is emitted right after its spawn, on any threads', () =>
   simulate(
     1,
     async sim => {
@@ -97,7 +97,7 @@ test.for([
   ['available', 'sharded'],
   ['sharded', 'available'],
   ['plain', 'replicated'],
-] as const)('a %s subscriber gets the event of a %s publisher that follows its reply or refusal', ([own, other]) =>
+] as const)("a %s subscriber gets the event that a %s publisher emits right after the subscriber's reply or refusal", ([own, other]) =>
   simulateNodes(
     1,
     async cluster => {
@@ -119,7 +119,7 @@ test.for([
 )
 
 test.for(['plain', 'sharded', 'persistent', 'available'] as const)(
-  'a %s actor follows itself, one that follows it, and one that waits for it, without delay',
+  'a %s actor can subscribe without delay to itself, to its own subscriber, and to an actor that waits for it',
   host =>
     simulateNodes(
       1,
@@ -151,7 +151,7 @@ test('children get the event of a started hook that waits for them, also those t
     { threads: 1, steps: 10_000_000 },
   ))
 
-test('a turn ends although its publisher is out of reach, and the subscription begins later', () =>
+test('a turn that subscribes ends although the publisher is unreachable, and the subscription begins later', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -172,7 +172,7 @@ test('a turn ends although its publisher is out of reach, and the subscription b
     { nodes: 3, threads: 0 },
   ))
 
-test('the waits for publishers that are out of reach do not add up, and turns wait again afterwards', () =>
+test('the delays of subscribing to several unreachable publishers do not add up, and later turns wait again', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -193,7 +193,7 @@ test('the waits for publishers that are out of reach do not add up, and turns wa
     { nodes: 3, threads: 0 },
   ))
 
-test('a publisher that has stopped neither delays nor fails the turn', () =>
+test('a publisher that has stopped neither delays nor fails the turn that subscribes to it', () =>
   simulate(1, async sim => {
     const logs = logsOf(sim)
     const publisher = await sim.spawn(peer, undefined)

@@ -116,7 +116,7 @@ test.for([
   ['every', { merged: 'look' }],
   ['every', { copies: Infinity }],
 ] as const)(
-  'with the timer %j and options %j, an available key sleeps only where its calls no longer go',
+  'with the timer %j and options %j, an available key is passivated only on nodes that no longer get its calls',
   ([timer, options]) =>
     simulateNodes(
       1,

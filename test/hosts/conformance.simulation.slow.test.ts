@@ -63,7 +63,7 @@ const HOSTS: Record<string, Open> = {
 }
 
 test.for(Object.entries(HOSTS).flatMap(([name, open]) => SEEDS.map(seed => [name, seed, open] as const)))(
-  '%s passes the check of hosts, with seed %i',
+  '%s passes checkHost, with seed %i',
   ([name, seed, open]) =>
     expect(checkHost(seed, open, { ordered: !name.includes('available') })).resolves.toBeUndefined(),
 )

@@ -24,7 +24,7 @@ test.for([
   ['sharded', 3],
   ['persistent', 1],
   ['persistent', 3],
-] as const)('one payment of a ring of %s keys on %i nodes fails, and no money is lost', ([host, nodes]) =>
+] as const)('in a cycle of payments among %s keys on %i nodes, one payment fails, and no money is lost', ([host, nodes]) =>
   simulateNodes(
     1,
     async cluster => {

@@ -25,11 +25,11 @@ async function expectKept(ref: any): Promise<void> {
   expect(await ref.ask.seen()).toEqual([true, true, true, false])
 }
 
-test.for([0, 1])('an init, an argument and a reply keep it on thread %i', at =>
+test.for([0, 1])('objects without a prototype stay so in an init, an argument and a reply on thread %i', at =>
   simulate(1, async sim => expectKept(await sim.spawn(echo, groups() as never, { on: thread(at) })), { threads: 2 }),
 )
 
-test('they keep it on another node', () =>
+test('objects without a prototype stay so in an init, an argument and a reply on another node', () =>
   simulateNodes(
     1,
     async cluster => expectKept(await cluster.system('a').spawn(echo, groups() as never, { on: node('b') })),

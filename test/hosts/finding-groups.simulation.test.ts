@@ -22,7 +22,7 @@ const addToKey = goroutine(import.meta, 'addToKey', ctx =>
     .ask.add(ctx.random() + 1),
 )
 
-test('lookup finds a replicated actor, also after a restart, and founds none', () =>
+test('lookup finds a replicated actor, also after a restart, and never creates one', () =>
   simulateNodes(1, async cluster => {
     const [a, b] = [cluster.system('a'), cluster.system('b')]
     expect(await b.lookup(replicated(counter), 'visits')).toBeUndefined()

@@ -47,7 +47,7 @@ const PAIRS: Record<string, (spawn: (what: unknown) => Promise<any>) => Promise<
   wrapped: (spawn, cart = passing(cartOf())) => Promise.all([spawn(cart), spawn(cart)]),
   pool: spawn => spawn(pool(cartOf(), { size: 2 })).then(ref => [ref, ref]),
 }
-test.for(Object.entries(PAIRS))('other actors get copies too: %s', async ([, pair]) => {
+test.for(Object.entries(PAIRS))('an object that state() returns to several actors is copied for each: %s', async ([, pair]) => {
   const warnings = await warningsOf(async spawn => {
     const refs = await pair(spawn)
     expect(await Promise.all(refs.map(ref => ref.ask.add('pear')))).toEqual([
@@ -58,7 +58,7 @@ test.for(Object.entries(PAIRS))('other actors get copies too: %s', async ([, pai
   expect(warnings).toEqual([])
 })
 
-test('a first state that holds a ref is copied', async () => {
+test('a shared initial state that holds a ref is copied for each actor', async () => {
   await warningsOf(async spawn => {
     const cart = cartOf()
     const owner = await spawn(cart)
@@ -72,7 +72,7 @@ const EXTRAS = {
   'frozen object': { limits: Object.freeze({ items: 9 }) },
   'long array': { table: Array.from({ length: 5_000 }, (_, at) => at) },
 }
-test.for(Object.entries(EXTRAS))('the data beside a %s is not shared', async ([, more]) => {
+test.for(Object.entries(EXTRAS))('the data beside a %s in an initial state is not shared between actors', async ([, more]) => {
   const warnings = await warningsOf(async spawn => {
     const cart = cartOf(more)
     for (const item of 'abc') expect(await (await spawn(cart)).ask.add(item)).toEqual([1, 1])
@@ -80,7 +80,7 @@ test.for(Object.entries(EXTRAS))('the data beside a %s is not shared', async ([,
   expect(warnings).toEqual([])
 })
 
-test('a part that only late actors get is copied, too', () =>
+test('a part of the initial state is copied even if state() begins to share it only after many spawns', () =>
   warningsOf(async spawn => {
     const late = { counts: new Uint8Array(1), since: new Date(0) }
     const counter = behavior(import.meta, {
@@ -91,7 +91,7 @@ test('a part that only late actors get is copied, too', () =>
     for (let at = 0; at < 45; at++) expect(await (await spawn(counter, at)).ask.next()).toEqual([1, 1])
   }))
 
-test('a function keeps the parts that state() has made, and a frozen object its identity', () =>
+test('copying an initial state keeps the identity of frozen objects, and of new parts that its functions refer to', () =>
   warningsOf(async spawn => {
     const [NONE, empty] = [Object.freeze({}), { tags: [] as string[] }]
     const list = behavior(import.meta, {

@@ -34,7 +34,7 @@ const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at
 const open = (cluster: SimulatedNodes, name: string): Promise<Keyed<typeof counter>> =>
   cluster.system(name).spawn(perKey(counter, 'counters'))
 
-test('the example spreads its keys over the nodes, and keeps their states in a join and a leave', () =>
+test('the example of keyedHost spreads its keys over the nodes, and keeps their states in a join and a leave', () =>
   simulateNodes(1, async cluster => {
     const [counters, keys] = [await open(cluster, 'b'), keysOf(1_000)]
     const nodes = async (): Promise<string[]> =>
@@ -80,7 +80,7 @@ test('a call with an idempotency key that is under way in a leave is answered, a
     for (const replies of [...(await first), ...(await addAll())]) expect(replies).toEqual(counts)
   }))
 
-test('options reach every thread, and a router returns to its node when that is back', () =>
+test('the options of a keyedHost reach every thread, and a router returns to its node when that node is back', () =>
   simulateNodes(4, async cluster => {
     const host = regional(counter, 'rooms', { regions: { eu: node('a'), us: node('b') }, init: 10 })
     const rooms = await cluster.system('c').spawn(host)
@@ -107,7 +107,7 @@ test('once the routers are known, a send chooses its router by routerOf, without
     expect(await Promise.all(replies)).toEqual([2, 2, 2])
   }))
 
-test("what a host turns away fails with ran: 'no', or is a dead letter", () =>
+test("a call that a keyedHost does not admit fails with ran: 'no', or is a dead letter", () =>
   simulate(1, async system => {
     const letters: unknown[] = []
     system.on('deadLetter', letter => void letters.push(letter))
@@ -130,7 +130,7 @@ test("what a host turns away fails with ran: 'no', or is a dead letter", () =>
     ])
   }))
 
-test('the repeat of a call that has run is not turned away', () =>
+test('a keyedHost admits the repeat of an idempotent call that has already run', () =>
   simulate(1, async system => {
     const firstCallOnly = keyedHost(import.meta, {
       name: 'first call only',
@@ -156,7 +156,7 @@ test('the leave of the last node counts the keys as lost, and not the routers', 
     { nodes: 1 },
   ))
 
-test('the messages behind the end of an actor go to the next one, in order', () =>
+test("messages that are queued when a key's actor stops go to the key's next actor, in order", () =>
   simulate(2, async system => {
     const ann = (await system.spawn(perKey(counter, 'counters'))).at('ann')
     ann.tell.addSlowly(50)
@@ -200,7 +200,7 @@ test('a router that is cut off is replaced only when its node is declared down',
     expect(await onA.at('eu/1').ask.add()).toBe(1)
   }))
 
-test('mistakes are refused, and say what to do', () =>
+test('misuse of a keyedHost is refused with an error that says what to do', () =>
   simulate(1, async system => {
     await system.spawn(perKey(counter, 'counters', { maxKeys: 5 }))
     await system.spawn(perKey(counter, 'counters', { maxKeys: 5 }))

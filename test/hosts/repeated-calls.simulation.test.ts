@@ -251,7 +251,7 @@ test('it keeps a key that the client has made up for 5 minutes', async () => {
   expect(await sumsAfter(throughDoor(''), key, [290_000, 20_000])).toEqual([5, 5, 10])
 })
 
-test.each(WAYS)('a replicated actor keeps a chosen key beyond 5 minutes: %s', (_, way) =>
+test.each(WAYS)("a replicated actor remembers a caller's idempotency key beyond 5 minutes: %s", (_, way) =>
   withTill(WITH_KEYS.replicated, async (system, to) => {
     await (
       await way(system, to)

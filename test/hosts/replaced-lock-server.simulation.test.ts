@@ -13,7 +13,7 @@ const grants = (server: Ref<typeof lockServer>, lease = 1): Promise<boolean> =>
     (error: { code: string }) => (error.code === 'lock-busy' ? false : Promise.reject(error as unknown as Error)),
   )
 
-test.for(['crashes', 'closes', 'leaves'] as const)('after the node of a server %s, its successor waits', how =>
+test.for(['crashes', 'closes', 'leaves'] as const)('after the node of a lock server %s, the next server waits before it grants locks', how =>
   simulateNodes(
     1,
     async cluster => {
@@ -38,7 +38,7 @@ test.for(['crashes', 'closes', 'leaves'] as const)('after the node of a server %
   ),
 )
 
-test.for(['name', 'key'])('a server that is stopped and started again under its %s waits only for held locks', by =>
+test.for(['name', 'key'])('a lock server that is stopped and started again under its %s waits only if locks were held', by =>
   simulate(2, async system => {
     const keys = await system.spawn(sharded(lockServer))
     const start = async () =>
@@ -59,7 +59,7 @@ test.for(['name', 'key'])('a server that is stopped and started again under its 
   }),
 )
 
-test('spawns that lose the race for a name neither delay the winner nor hide its leases', () =>
+test('lock servers that lose the race for a name neither delay the winner nor hide its leases', () =>
   simulateNodes(
     3,
     async cluster => {

@@ -37,7 +37,7 @@ const TIMERS = {
 const PLANS = Object.keys(TIMERS) as (keyof typeof TIMERS)[]
 const WITH_HANDLES = ['a kept handle', 'only the first handle kept', 'cancel, then set', 'set, then cancel'] as const
 
-test('moves between threads and nodes, an upgrade and a revival double no timer', () =>
+test('moves between threads and nodes, an upgrade and a revival duplicate no timer of the started hook', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -55,7 +55,7 @@ test('moves between threads and nodes, an upgrade and a revival double no timer'
     { nodes: 2, threads: 2 },
   ))
 
-test.for(['plain', 'persistent'])('a join and a leave double no timer or subscription of %s keys', host =>
+test.for(['plain', 'persistent'])('a join and a leave duplicate no timer or subscription of %s keys', host =>
   simulateNodes(
     1,
     async cluster => {
@@ -86,7 +86,7 @@ test.for(['plain', 'persistent'])('a join and a leave double no timer or subscri
   ),
 )
 
-test('an upgrade doubles no timer of an available or a replicated actor', () =>
+test('an upgrade duplicates no timer of an available or a replicated actor', () =>
   simulate(1, async sim => {
     const refs = [
       await sim.spawn(available(mergingMeter, { durable: false })),
@@ -97,7 +97,7 @@ test('an upgrade doubles no timer of an available or a replicated actor', () =>
     expect(await timersOf(sim, ...refs)).toEqual([1, 1])
   }))
 
-test('a restart begins the timers again', () =>
+test('a restart sets the timers of the started hook anew', () =>
   simulate(1, async sim => {
     sim.on('fault', () => {})
     const ref = await sim.spawn(restartingMeter, { plan: 'two equal timers' }, { on: thread(0) })
@@ -106,7 +106,7 @@ test('a restart begins the timers again', () =>
     expect(await timersOf(sim, ref)).toEqual([2])
   }))
 
-test.for(WITH_HANDLES)('with %s, each handle cancels its own timer after moves, beside an equal one of a call', plan =>
+test.for(WITH_HANDLES)('with %s, each timer handle cancels its own timer after moves, and not an equal one that a handler has set', plan =>
   simulate(1, async sim => {
     const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
     await ref.ask.tickToo()
@@ -124,7 +124,7 @@ test.for([
   ['after', 'late', 1],
   ['cancel, then set', 'tick', 0],
   ['set, then cancel', 'tick', 0],
-] as const)('under frequent moves, only a cancel puts a timer off: %s', ([plan, what, calls]) =>
+] as const)('frequent moves postpone a timer of the started hook only if the hook cancels it: %s', ([plan, what, calls]) =>
   simulate(1, async sim => {
     const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
     const end = sim.now() + 35_100
@@ -136,7 +136,7 @@ test.for([
 test.for([
   ['after, sooner after a move', [1, 1, 1]],
   ['after, later after a move', [0, 0, 1]],
-] as const)('a timer with other ms replaces the one of the earlier hook: %s', ([plan, expected]) =>
+] as const)('a timer that the started hook sets again with another delay replaces the earlier one: %s', ([plan, expected]) =>
   simulateNodes(
     1,
     async cluster => {
@@ -154,7 +154,7 @@ test.for([
 test.for([
   ['set, then cancel that', 'every', 'tick', 40],
   ['after, sooner after a move', 'after', 'late', 2],
-] as const)('a started hook that does "%s" leaves the timer of a call alone', ([plan, act, what, calls]) =>
+] as const)('a started hook that does "%s" does not affect a timer that a handler has set', ([plan, act, what, calls]) =>
   simulate(1, async sim => {
     const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
     await ref.ask.act(act)
@@ -164,14 +164,14 @@ test.for([
   }),
 )
 
-test('a timer with other arguments replaces none', () =>
+test('a timer that the started hook sets again with other arguments does not replace the earlier one', () =>
   simulate(1, async sim => {
     const ref = await sim.spawn(meter, { plan: 'other arguments after a move' }, { on: thread(0) })
     for (const at of [1, 0]) await ref.move(thread(at))
     expect(await timersOf(sim, ref)).toEqual([2])
   }))
 
-test('at the first start, the timer of a piped result replaces none of the started hook', () =>
+test('at the first start, a timer that the handler of a piped result sets replaces no timer of the started hook', () =>
   simulate(1, async sim => {
     const ref = await sim.spawn(meter, { plan: 'after, and a pipe that sets an equal one' })
     await sim.sleep(31_000)

@@ -49,7 +49,7 @@ test.for(Object.entries(hosts))('%s: each handler that changes the state is repo
   }),
 )
 
-test('persistent: each call that changes the state fails, and the state is restored', () =>
+test('persistent: each readonly call that changes the state fails, and the state is restored', () =>
   simulate(1, async sim => {
     const ref = (await sim.on('fault', () => {}).spawn(sharded(persistent(scores)))).at('a')
     for (let round = 0; round < 30; round++) {

@@ -150,7 +150,7 @@ const LOSSES = [
   ['getter in a Map', 'state.more[…].size is a getter inside'],
 ] as const
 
-test.for(LOSSES)('a move refuses what it would lose, and a checkpoint makes it a fault: %s', ([change, text]) =>
+test.for(LOSSES)('a state that a copy would change makes a move fail, and a checkpoint fault: %s', ([change, text]) =>
   play(async sim => {
     const faults: string[] = []
     sim.on('fault', ({ error }) => faults.push(String(error)))
@@ -173,7 +173,7 @@ test.for([
   ['twice, frozen on top', 'state.pair[1] is the same object as state.pair[0]'],
   ['spread', 'state.total is no longer the getter'],
   ['ordinary dictionary', 'state.words is an ordinary object'],
-] as const)('a persistent turn fails, and is rolled back, if a wake would read differently: %s', ([change, text]) =>
+] as const)('a persistent turn fails, and is rolled back, if its state would differ after a reload: %s', ([change, text]) =>
   play(async sim => {
     sim.on('fault', () => {})
     const [ref] = await wake(sim, cartWith)
@@ -183,7 +183,7 @@ test.for([
   }),
 )
 
-test('dates, refs and frozen objects can be stored twice', () =>
+test('a persistent state may refer twice to the same date, ref or frozen object', () =>
   play(async sim => await expect((await wake(sim, cartWith))[0].ask.change('values')).resolves.toBeUndefined()))
 
 function withClosure(): State {
@@ -198,7 +198,7 @@ function withClosure(): State {
 test.for([
   [withClosure, "state.size is a getter that does not read the state through 'this'"],
   [withHidden, 'state.id is a hidden property'],
-] as const)('a first state that cannot be copied is refused, unless restore rebuilds it: %o', ([state, text]) =>
+] as const)('an initial state that cannot be copied is refused, unless restore rebuilds it: %o', ([state, text]) =>
   play(async sim => {
     sim.on('fault', () => {})
     await expect(checkpoint(sim, more => cartWith({ ...more, state }))).rejects.toThrow(text)

@@ -23,7 +23,7 @@ const page = behavior(import.meta, {
 const keysIn = async (pages: Keyed<typeof page>): Promise<string[]> =>
   (await Array.fromAsync(keysOf(pages))).map(({ key }) => key)
 
-test('reads of a key answer from a new state, and only a write creates it', () =>
+test('readonly calls of an unknown key answer from an initial state, and only a write creates the key', () =>
   simulate(3, async system => {
     const pages = await system.spawn(sharded(replicated(page, { durable: false }), { init: 10, shards: 4 }))
     const home = pages.at('home')

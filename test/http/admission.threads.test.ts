@@ -208,7 +208,7 @@ test.each([
   ['sharded', () => sharded(room, { name: 'plain rooms', shards: 1 })],
   ['persistent', () => sharded(persistent(room), { name: 'stored rooms', shards: 1 })],
   ['replicated', () => sharded(replicated(room, { replicas: 1, durable: false }), { name: 'safe rooms', shards: 1 })],
-])('enter follows a join and a removal at once, also for the repeat of an answered call: %s', async (_, host) => {
+])("a door's enter check reflects a member's join and removal at once, also for the repeat of an answered call: %s", async (_, host) => {
   const group = await system.spawn(host())
   const { post, bob } = openRooms(group)
   const repeat = async (): Promise<number> =>
@@ -221,7 +221,7 @@ test.each([
   expect([await repeat(), await group.at('a').ask.callers()]).toEqual([403, ['bob']])
 })
 
-test.each(['pool', 'singleton', 'available everywhere'])('enter refuses the next read after a ban: %s', async host => {
+test.each(['pool', 'singleton', 'available everywhere'])("a door's enter check refuses the next read after a ban: %s", async host => {
   const spawned = (await system.spawn(HOSTS[host] as typeof banning)) as Room | Keyed<typeof banning>
   const ref = 'ask' in spawned ? spawned : spawned.at('a')
   const { members } = client(gateway(system, doorsTo(ref), { identify: () => user('bob') }))
@@ -231,19 +231,19 @@ test.each(['pool', 'singleton', 'available everywhere'])('enter refuses the next
   await expect(members.ask.secret()).rejects.toMatchObject({ status: 403 })
 })
 
-test.each(['isMember', 'member'] as const)('an enter that returns false or null refuses: %s', async enter => {
+test.each(['isMember', 'member'] as const)("a door's enter check that returns false or null refuses the call: %s", async enter => {
   const { post } = openRooms(rooms, enter as 'isMember')
   const statuses = ['ann', 'bob'].map(async cookie => (await post('room/boolean/say', { cookie })).status)
   expect(await Promise.all(statuses)).toEqual([200, 403])
 })
 
-test('the types refuse an enter that returns undefined for a stranger', () => {
+test('the types refuse an enter check that returns undefined for a non-member', () => {
   // @ts-expect-error -- undefined admits
   door(rooms, { allow: user, enter: 'lookUp' })
   expect(door(rooms, { allow: user, enter: 'member' })).toBeDefined()
 })
 
-test('the log says where a public call belongs that enter has refused', async () => {
+test('when enter refuses a call, the log suggests a second door for public handlers', async () => {
   await openRooms(rooms).post('room/hint/say', { cookie: 'bob' })
   await expect.poll(() => logged.join()).toMatch(/'admit' has refused a call of 'say'.*second door/)
 })
@@ -288,7 +288,7 @@ test('a member who is removed while the body of a call is on its way is refused'
   expect((await response).status).toBe(403)
 })
 
-test("a stranger's call stores no key", async () => {
+test('a call that enter refuses stores no key', async () => {
   const group = await system.spawn(sharded(persistent(room), { name: 'unknown rooms', shards: 1 }))
   const { post } = openRooms(group)
   expect((await post('room/new/say', { cookie: 'bob', 'idempotency-key': 'k' })).status).toBe(403)
@@ -298,7 +298,7 @@ test("a stranger's call stores no key", async () => {
 
 // ── what leaves the server ────────────────────────────────────────────────────────────────────────────────────────
 
-test("a step's error leaves by no handler of a run, and a declared refusal by each", async () => {
+test("no handler of a workflow's door reveals a step's error, and each passes a declared refusal on", async () => {
   const payments = await system.spawn(sharded(payment, { shards: 1 }))
   const { runs } = client(
     gateway(system, {
@@ -363,7 +363,7 @@ test.each<[string, () => unknown, number]>([
   ['an expired JWT', () => Promise.reject(withCode('ERR_JWT_EXPIRED')), 401],
   ['a token that is no UUID for PostgreSQL', () => Promise.reject(withCode('22P02')), 401],
   ['a refusal', () => Promise.reject(refusal('no-session')()), 401],
-])('identify that throws for %s', async (_, fail, status) => {
+])('the HTTP status fits the error when identify throws for %s', async (_, fail, status) => {
   expect(await statusOf({ identify: fail as () => never }, {})).toBe(status)
 })
 

@@ -45,7 +45,7 @@ const isBob = ({ name }: { name: string }): boolean => name === 'bob'
 const wait = (cluster: SimulatedNodes, ms: number): Promise<unknown> => cluster.system('a').sleep(ms)
 const followers = (...all: { following: Set<string> }[]): string[] => all.map(({ following }) => [...following].join())
 
-test('a dismissal ends the feeds and starting calls of its user at all gateways, and those of nobody else', () =>
+test('dismiss() ends the feeds and starting calls of its user at all gateways, and those of no other user', () =>
   simulateNodes(1, async cluster => {
     const all = await Promise.all(['a', 'a', 'b', 'b', 'c'].map(node => gatewayOn(cluster, node)))
     const calls = ['bob', 'cy'].map(all[2]!.beginCall)
@@ -56,7 +56,7 @@ test('a dismissal ends the feeds and starting calls of its user at all gateways,
     expect(followers(...all)).toEqual(all.map(() => 'ann'))
   }))
 
-test('a node that is cut off for a while gets all dismissals when it is back', () =>
+test('a node that is cut off for a while gets all calls of dismiss() when it is back', () =>
   simulateNodes(1, async cluster => {
     const [a, b] = [await gatewayOn(cluster, 'a'), await gatewayOn(cluster, 'b')]
     cluster.cut('a', 'b')
@@ -69,7 +69,7 @@ test('a node that is cut off for a while gets all dismissals when it is back', (
     expect(followers(b)).toEqual(['ann'])
   }))
 
-test('a node that does not answer is named after 5 s, and still gets the dismissal', () =>
+test('dismiss() names a node that does not answer within 5 s, and still reaches it later', () =>
   simulateNodes(1, async cluster => {
     const [a, b] = [await gatewayOn(cluster, 'a'), await gatewayOn(cluster, 'b')]
     const unblock = cluster.block('b', 0)
@@ -79,7 +79,7 @@ test('a node that does not answer is named after 5 s, and still gets the dismiss
     expect(followers(b)).toEqual(['ann'])
   }))
 
-test('a dismissal ends its wait for a node that is declared down', () =>
+test('dismiss() stops waiting for a node that is declared down', () =>
   simulateNodes(1, async cluster => {
     const a = await gatewayOn(cluster, 'a')
     cluster.cut('a', 'c')
@@ -88,7 +88,7 @@ test('a dismissal ends its wait for a node that is declared down', () =>
     expect(await dismissal).toEqual({ unreached: [] })
   }))
 
-test('a dismissal reaches a node of whose join its own node learns only later', () =>
+test('dismiss() reaches a node whose join the calling node learns of only later', () =>
   simulateNodes(1, async cluster => {
     const c = await gatewayOn(cluster, 'c')
     const unblock = cluster.block('c', 0)
@@ -100,7 +100,7 @@ test('a dismissal reaches a node of whose join its own node learns only later', 
     expect(followers(d)).toEqual(['ann'])
   }))
 
-test('if the test throws for a caller of another node, all callers of its kind there authenticate again', () =>
+test('if the predicate of dismiss() throws for a caller on another node, all callers of its kind there authenticate again', () =>
   simulateNodes(1, async cluster => {
     const b = await gatewayOn(cluster, 'b')
     const api = gateway(cluster.system('a') as unknown as System, {})

@@ -82,7 +82,7 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
   /** What the retry of a cut upload gets. A plain actor has kept the changes of the first attempt. */
   const retried = (reply: unknown): unknown => (kind === 'plain' ? 'status 409' : reply)
 
-  test('an upload runs again after a cut only if its actor has taken the first chunks back', async () => {
+  test('runs again after an interruption only if its actor has rolled back the first chunks', async () => {
     const post = await open()
     expect(await post('add', bodyOf(2, 'cut'))).toBe('status 409')
     for (let retries = 0; retries < 2; retries++) expect(await post('add', bodyOf(3, 'whole'), RETRY)).toBe(retried(3))
@@ -90,12 +90,12 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
     const total = await post('add', bodyOf(1, 'whole'), { 'idempotency-key': '7654321-1234567-1234567-1234567' })
     expect(total).toBe(kind === 'plain' ? 3 : 4)
   })
-  test('an upload to an idempotent handler runs again after a cut', async () => {
+  test('runs again after an interruption if its handler is idempotent', async () => {
     const post = await open()
     expect(await post('size', bodyOf(2, 'cut'))).toBe('status 409')
     expect(await post('size', bodyOf(3, 'whole'), RETRY)).toBe(3)
   })
-  test("a retry does not get the reply of a handler that has caught its file's cut", async () => {
+  test('that is retried does not get the reply of a handler that has caught the interruption', async () => {
     const post = await open()
     expect(await post('tryAdd', bodyOf(2, 'cut'))).toBe('cut')
     expect(await post('tryAdd', bodyOf(3, 'whole'), RETRY)).toBe(retried('whole'))

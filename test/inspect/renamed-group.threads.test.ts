@@ -19,7 +19,7 @@ const wrapped = logged(account)
 test.for([
   ['added', account, wrapped],
   ['removed', wrapped, account],
-] as const)('the spawn is refused with the stored name when a wrapper is %s', async ([, before, after]) => {
+] as const)('the spawn of a persistent group is refused, naming the stored group, when a wrapper is %s', async ([, before, after]) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'troupe-renamed-'))
   onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }))
   async function withSystem<T>(work: (system: System) => Promise<T>): Promise<T> {

@@ -72,7 +72,7 @@ test.for(CASES)('the search notices that %s', async ([rule, check, falsify]) => 
   expect(rulesBrokenIn(history)).toContain(rule)
 })
 
-test.for([true, false])('the search tells whether cleanup after a stop has a shield: %s', async isShielded => {
+test.for([true, false])('the random search detects whether cleanup after a stop runs in ctx.shield: %s', async isShielded => {
   const guarded: Step = { do: 'finally', cleanup: 'send', isShielded, body: [{ do: 'sleep', ms: 900 }] }
   const history = await execute(programOf({ do: 'go', isAwaited: false, stopAfter: 100, body: [guarded] }))
   const { isAfterStop } = history.spans.find(({ kind }) => kind === 'cleanup')!

@@ -37,7 +37,7 @@ export const scheduler = behavior(import.meta, {
 const SEEDS = 25
 const HOPS = 12
 
-test.each(['stay', 'stop', 'have moved'])('a close follows a tell through quick actors that %s', async kind => {
+test.each(['stay', 'stop', 'have moved'])('a close waits for a tell that is passed along quick actors that %s', async kind => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     await simulate(
       seed,

@@ -202,7 +202,7 @@ describe.each(Object.keys(ENDS))('%s', end => {
     }))
 })
 
-describe('a tell that is being handled', () => {
+describe('a tell that is being handled at shutdown', () => {
   test.each([
     [11_000, 0, [0]],
     [25_000, 1, []],
@@ -224,7 +224,7 @@ describe('a tell that is being handled', () => {
     }))
 })
 
-describe.each(['in memory', 'persistent'])('the backlog of a key that is %s', kind => {
+describe.each(['in memory', 'persistent'])('the backlog of a sharded key that is %s', kind => {
   const keyOf = async (sim: Simulation): Promise<Ref<typeof lingering>> =>
     (await sim.spawn(kind === 'persistent' ? sharded(persistent(lingering)) : sharded(lingering))).at('a')
 
@@ -245,7 +245,7 @@ describe.each(['in memory', 'persistent'])('the backlog of a key that is %s', ki
     }))
 })
 
-describe('an earlier message that is left', () => {
+describe('a message from before a close that stays unhandled', () => {
   test('makes close reject with the true count, once its deadline has passed', () =>
     simulate(5, async sim => {
       const warnings = warningsOf(sim)
@@ -285,7 +285,7 @@ describe('an earlier message that is left', () => {
   )
 })
 
-test('an idle close takes no time to speak of', () =>
+test('closing an idle system takes almost no time', () =>
   simulate(
     9,
     async sim => {
@@ -325,7 +325,7 @@ test.each([
   }
 })
 
-describe('stop', () => {
+describe('ref.stop()', () => {
   test.each([1, 2])("handles the backlog of the actor's child on thread %i", at =>
     simulate(10, async sim => {
       const ref = await withChild(sim, thread(at))
@@ -439,7 +439,7 @@ describe('ctx.stop()', () => {
       expect(done).toEqual(upTo(40))
     }),
   )
-  test.each(Object.keys(HOSTS))('of %s leaves the waiting and later messages to its successor, in order', host =>
+  test.each(Object.keys(HOSTS))('of %s leaves the waiting and later messages to the next actor, in order', host =>
     simulate(16, async sim => {
       const ref = await HOSTS[host]!(sim)
       for (const n of upTo(59)) {

@@ -30,14 +30,14 @@ async function expectRulesKept(program: Program): Promise<void> {
   expect(rule && (await explain(program, rule))).toBeUndefined()
 }
 
-test.for(KNOWN_PROGRAMS)('the known program $seed keeps the rules of lifetimes', program => expectRulesKept(program))
+test.for(KNOWN_PROGRAMS)('the recorded program $seed keeps the rules of stopping and cancellation', program => expectRulesKept(program))
 
-test.for([...seedsFrom(1, SEEDS)])('the program of seed %i keeps the rules of lifetimes', seed =>
+test.for([...seedsFrom(1, SEEDS)])('the random program of seed %i keeps the rules of stopping and cancellation', seed =>
   expectRulesKept(generate(seed)),
 )
 
 test.for([...new Set([...KNOWN_PIPELINES, ...seedsFrom(1, SEEDS)])])(
-  'the pipeline of seed %i loses no job or call',
+  'the random pipeline of seed %i loses no job or call',
   async seed => {
     const pipeline = generatePipeline(seed)
     const record = await executePipeline(pipeline)

@@ -47,7 +47,7 @@ describe.each<[string, (sim: Simulation) => Promise<Sink>]>([
     },
   ],
 ])('an actor %s', (_where, spawn) => {
-  test.each(['a plain loop', 'a loop with pauses'])('gets all that %s has told before it throws', how =>
+  test.each(['a plain loop', 'a loop with pauses'])('gets every message that %s has sent before tell throws for a full mailbox', how =>
     run(async sim => {
       const to = await spawn(sim)
       const other = await sim.spawn(sink, undefined, { on: thread(0) })
@@ -74,7 +74,7 @@ describe.each<[string, (sim: Simulation) => Promise<Sink[]>]>([
       return [group.at('hot'), group.at('idle')]
     },
   ],
-])('a backlog does not refuse the other %s', (_who, spawn) => {
+])("one actor's backlog does not cause refused tells to the other %s", (_who, spawn) => {
   test.each([0, 100])('after a loop that pauses for %i ms', ms =>
     run(async sim => {
       const [hot, idle] = (await spawn(sim)) as [Sink, Sink]
@@ -132,7 +132,7 @@ test.each<[string, (sim: Simulation, next: Sink) => Promise<unknown>]>([
   ['two actors', async (sim, next) => sim.spawn(stage, (await sim.spawn(stage, next)) as never)],
   ['a pool', (sim, next) => sim.spawn(pool(stage, { size: 1 }), next)],
   ['a key', async (sim, next) => (await sim.spawn(sharded(stage, { init: next, shards: 1 }))).at('key')],
-])('a backlog behind %s refuses the first sender, and no handler in between', (_what, spawn) =>
+])("a backlog behind %s makes the original sender's tell throw, and fails no handler in between", (_what, spawn) =>
   run(async sim => {
     const last = await sim.spawn(sink, undefined, { on: thread(2) })
     const first = (await spawn(sim, last)) as Sink
@@ -145,7 +145,7 @@ test.each<[string, (sim: Simulation, next: Sink) => Promise<unknown>]>([
   }),
 )
 
-test.each([false, true])('handlers whose own messages fill the budget pass them all on, with ready(): %s', isPaced =>
+test.each([false, true])('handlers whose own messages fill the memory budget forward them all, with ready(): %s', isPaced =>
   run(async sim => {
     const last = await sim.spawn(sink, undefined, { on: thread(0) })
     const all = await Promise.all(Array.from({ length: 100 }, () => sim.spawn(stage, last, { on: thread(0) })))
@@ -158,7 +158,7 @@ test.each([false, true])('handlers whose own messages fill the budget pass them 
   }),
 )
 
-test('a handler that has just moved is refused, and loses nothing', () =>
+test('a flood of tells from an actor that has just moved is refused at the memory budget, and no accepted one is lost', () =>
   run(async sim => {
     const to = await sim.spawn(sink, undefined, { on: thread(0) })
     const from = await sim.spawn(source, undefined, { on: thread(1) })
@@ -169,7 +169,7 @@ test('a handler that has just moved is refused, and loses nothing', () =>
     expect(await from.ask.tallyOf(to)).toEqual({ taken: sent, inOrder: true })
   }))
 
-test.each([0, 1])('a packed backlog on thread %i keeps its values, refs, channels and senders, also in a move', on =>
+test.each([0, 1])('a backlog that is serialized outside the heap on thread %i keeps its values, refs, channels and senders, also in a move', on =>
   run(async sim => {
     const to = await sim.spawn(sink, undefined, { on: thread(on) })
     const from = await sim.spawn(source, undefined, { on: thread(on) })
@@ -258,7 +258,7 @@ test('more than 65,536 asks may wait', () =>
     { askDeadline: 600_000 },
   ))
 
-test('a node without room makes its senders throw, and loses nothing', () =>
+test('a node whose memory budget is full makes its senders throw, and loses no message', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -321,7 +321,7 @@ describe('in a small heap', () => {
       expect(await tally).toEqual({ taken: 3_000, inOrder: true })
     }))
 
-  test('so do those to an available key', () =>
+  test('tells to an available key that is stopping all reach its next actor', () =>
     withSmallHeap(async sim => {
       const key = (await sim.spawn(sharded(available(views, { durable: false })))).at('key')
       await key.ask.take(0)

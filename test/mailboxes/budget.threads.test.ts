@@ -42,7 +42,7 @@ test('a backlog on the thread of its sender stays out of the heap', async () => 
   expect(await to.ask.tally()).toEqual({ taken: 10_000, inOrder: true })
 })
 
-test('tells to another thread throw once the budget is used up', async () => {
+test('tells to another thread throw once the memory budget for messages is used up', async () => {
   const { to, release } = await spawnHeld(await start({ messageMemory: 32 * MIB }), 1)
   const sent = await flood(to, 20_000, undefined, BALLAST)
   expect(sent * BALLAST.length).toBeGreaterThan(16 * MIB)
@@ -53,7 +53,7 @@ test('tells to another thread throw once the budget is used up', async () => {
 })
 
 test.each([false, true])(
-  'so do tells to another node, with paths: %s',
+  'tells to another node throw once the memory budget for messages is used up, with paths: %s',
   async paths => {
     const common = { cluster: `budget-${randomUUID().slice(0, 8)}`, join: ['a'], paths }
     const a = await start({ messageMemory: 16 * MIB, node: { ...common, name: 'a' } })

@@ -55,7 +55,7 @@ test('a loop with prefetch reads on when the home moves to a node of the previou
   for (const { stderr } of cluster.members) expect(stderr).toBe('')
 })
 
-test('the receiver of a producer is known as such on arrival, whichever release has made or passed it', async ({
+test('the channel of produce() is recognized on arrival, whichever release has made or passed it', async ({
   skip,
 }) => {
   const why = await missing()

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
 import { checkOut, missing, programs, V0_8_0 } from './releases.ts'
 
-test('a broadcast names a node of 0.8.0 and its shards, and a node takes part once it imports the behavior', async ({
+test('a broadcast reports a node of 0.8.0 and its shards as not reached, and a node takes part once it imports the behavior', async ({
   skip,
 }) => {
   const why = await missing()

@@ -11,7 +11,7 @@ test.for([
   { version: '0.3.0', commit: V0_3_0, second: 'ask' },
   { version: '0.8.0', commit: V0_8_0, second: 'tell' },
 ])(
-  '$version: no call runs twice, and each release undoes the steps that the other would',
+  'across an upgrade from $version, no idempotent call runs twice, and both releases undo the same workflow steps',
   { timeout: 120_000 },
   async ({ commit, second }, { skip }) => {
     const why = await missing()

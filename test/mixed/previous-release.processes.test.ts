@@ -29,7 +29,7 @@ test('a node of the previous release joins, answers an ask, takes a ring, and ha
   expect(await current.do('ask', 'plain')).toBe(2)
 })
 
-test('a node of 0.7.0 forms no cluster with this release, and the refusal names the way up', async ({ skip }) => {
+test('a node of 0.7.0 forms no cluster with this release, and the refusal names the upgrade path', async ({ skip }) => {
   const why = await missing()
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()

@@ -87,7 +87,7 @@ test.each<[string, (sim: Simulation) => Promise<unknown>, typeof work, string]>(
       ),
     'lock-lost',
   ],
-])('the refusal of %s leaves the state as it was', (_, source, call, code) =>
+])('a persistent handler that passes on the refusal of %s leaves its state unchanged', (_, source, call, code) =>
   simulate(1, async sim => {
     const [ann, to] = [(await open(sim)).at('ann'), await source(sim)]
     work = call
@@ -96,7 +96,7 @@ test.each<[string, (sim: Simulation) => Promise<unknown>, typeof work, string]>(
   }),
 )
 
-test("a refusal that the handler makes in place of another actor's commits", () =>
+test("a persistent handler that catches another actor's refusal and throws its own commits its state", () =>
   simulate(1, async sim => {
     const ann = (await open(sim)).at('ann')
     work = (_, to) => to.ask.take().catch(() => Promise.reject(SoldOut()))
@@ -111,7 +111,7 @@ test('a transaction fails although its function catches a refusal that has passe
     expect([outcome, await ann.ask.balance()]).toEqual(['sold-out', 100])
   }))
 
-test('a stored tell, and a call with an idempotency key, run again after a refusal that has passed through', () =>
+test("a stored tell, and a call with an idempotency key, run again after their handler has passed on another actor's refusal", () =>
   simulate(1, async sim => {
     const [wallets, to] = [await open(sim), await plain(sim)]
     const once = wallets.at('cleo').with({ idempotencyKey: 'k' })

@@ -60,7 +60,7 @@ test('a step runs once while another process reads, signals and awaits its run',
     expect([...(await results), done, processes.problems]).toEqual([[1, 2, 3], [1, 2, 3], ['work'], []])
   }))
 
-test('a visitor refuses an ask that repeats a key with other arguments', () =>
+test('a process that does not own a workflow run refuses an ask that repeats an idempotency key with other arguments', () =>
   withProcesses(async processes => {
     deployed.job = ctx => work(processes, ctx, 50_000)
     const { ask } = (await ownerAndVisitor(processes)).visitor.run().with({ idempotencyKey: 'once' })

@@ -212,7 +212,7 @@ test.for<Way>([
   'with a channel',
   'with its result',
   'with its mailbox',
-])('a move doubles no service of started(), and leaves the goroutines of handlers running: %s', way =>
+])('a move duplicates no service goroutine of the started hook, and leaves the goroutines of handlers running: %s', way =>
   onNodes(async (a, _b, reports) => {
     const ref = await a.spawn(starter, way)
     for (const name of ['b', 'c']) {

@@ -155,7 +155,7 @@ const DISTURBANCES: Record<string, [starts: number, (stage: Stage, ref: Ref<type
 }
 
 test.for(Object.entries(DISTURBANCES).flatMap(entry => [1, 3].map(workers => [workers, ...entry] as const)))(
-  '%i services that heed their signal lose no job in %s',
+  '%i service goroutines that obey their signal lose no job in %s',
   async ([workers, , [expectedStarts, disturb]]) => {
     for (const seed of [1, 2, 3])
       await staged(seed, async stage => {
@@ -200,7 +200,7 @@ const OWN_VALUES: Record<string, (system: Simulation) => unknown> = {
 }
 const goroutineThatWaits = goroutine(import.meta, 'waits', (_, quit: Receiver<void>) => quit.receive())
 
-test.for(Object.entries(OWN_VALUES))('a service with %s among its arguments follows its actor', ([, create]) =>
+test.for(Object.entries(OWN_VALUES))('a service goroutine with %s among its arguments moves with its actor', ([, create]) =>
   staged(1, async stage => {
     const ref = await spawnWorker(stage, { style: 'heeds its signal', extra: await create(stage.a) })
     await DISTURBANCES['moves']![1](stage, ref)
@@ -225,7 +225,7 @@ test.for(Object.entries(DISTURBANCES))(
   },
 )
 
-test('a leave reports a service that ignores its signal', () =>
+test("a node's leave reports a service goroutine that ignores its signal", () =>
   staged(1, async stage => {
     const ref = await spawnWorker(stage, { style: 'ignores its signal' })
     await stage.a.sleep(330)
@@ -236,7 +236,7 @@ test('a leave reports a service that ignores its signal', () =>
     expect([starts, mostRunning, done.at(-1)]).toEqual([2, 1, JOBS - 1])
   }))
 
-test('each task has the result of the one job, whose arguments may be large or unusual', () =>
+test('a job goroutine runs once across moves, and the task of each start gets its result, even with large arguments', () =>
   staged(1, async stage => {
     const extra = [new Map([[1, new Date(0)]]), new Uint8Array(3), 'x'.repeat(5_000)]
     const ref = await spawnWorker(stage, { style: 'ignores its signal', kind: 'job', pipesResult: true, extra })
@@ -245,7 +245,7 @@ test('each task has the result of the one job, whose arguments may be large or u
     expect([starts, results, stage.reports]).toEqual([1, ['all done', 'all done', 'all done'], []])
   }))
 
-test('the stop of the new task, or of the actor, ends the earlier run for good', async () => {
+test("after a move, stopping the new task or the actor also ends the goroutine's earlier run", async () => {
   for (const stopped of ['task', 'actor'])
     await staged(1, async stage => {
       const ref = await spawnWorker(stage, { style: 'ignores its signal' })
@@ -257,7 +257,7 @@ test('the stop of the new task, or of the actor, ends the earlier run for good',
     })
 })
 
-test('a service that `stopping` tells to return is begun again', () =>
+test('a service goroutine that the stopping hook tells to return is started again', () =>
   staged(1, async ({ a, reports }) => {
     const ref = await a.spawn(dismissing, a.channel<void>({ capacity: 1 }), { on: node('b') })
     await ref.move(node('c'))

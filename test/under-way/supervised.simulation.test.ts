@@ -194,7 +194,7 @@ test('a job of a persistent actor completes once in a leave, without a warning',
   }))
 
 test.for(['a handler', 'produce'])(
-  'the log warns if a move doubles an unnamed worker that started begins through %s',
+  'the log warns if a move duplicates an unnamed goroutine that the started hook starts through %s',
   by =>
     staged(async ({ a, spawn, reports }) => {
       const kept: unknown[] = [] // a stream that is collected stops its producer
@@ -210,7 +210,7 @@ test.for(['a handler', 'produce'])(
     }),
 )
 
-test('a job that completes although a leave has cut it is not repeated', () =>
+test("a job goroutine that completes although a node's leave has interrupted it is not repeated", () =>
   staged(async ({ a, cluster, spawn, reports }) => {
     onCall = ctx => ctx.go(call(invoice, 2_300)).done
     onStarted = () => {}
@@ -222,7 +222,7 @@ test('a job that completes although a leave has cut it is not repeated', () =>
     expect([completed, reports.splice(0)]).toEqual([1, [expect.stringContaining('was cut')]])
   }))
 
-test('a service starts again if it returns because its worker has made way', () =>
+test("a service goroutine starts again if it returns because its worker has ended for a node's leave", () =>
   staged(async ({ a, cluster, spawn }) => {
     const starter: Body = ctx => ctx.go(call(poll)).done
     await spawn(ctx => ctx.go(call(starter), SERVICE))
@@ -251,7 +251,7 @@ test.for(Object.keys(STARTERS))('a leave lets a job complete once, with %s', whi
 )
 
 test.for(['its worker on another node', "its worker's worker", 'a worker that it does not await'])(
-  'a service that returns starts again if %s has made way',
+  "a service goroutine that returns starts again if %s has ended for a node's leave",
   which =>
     staged(async ({ a, cluster, spawn }) => {
       const near: Body = ctx => ctx.go(call(poll)).done
@@ -348,7 +348,7 @@ test('restart repeats a fault with backoff and without a limit, but not a refusa
     expect(reports.splice(0)).toEqual(pauses.map(() => 'restart: Error: down'))
   }))
 
-test('without restart, a failed job runs again after a restart of its actor, but not after a move', () =>
+test('without the option restart, a failed job goroutine runs again after its actor restarts, but not after a move', () =>
   staged(async ({ spawn, a, reports }) => {
     const ref = await spawn(ctx => ctx.go(call(counted(() => Promise.reject(new Error('down')))), JOB))
     await a.sleep(100).then(() => ref.move(node('c')))

@@ -87,7 +87,7 @@ test('a cancelled run that has given up a sleep, and still waits for its child, 
     expect((await world.run().ask.timeline()).map(({ name }) => name)).not.toContain('ship')
   }))
 
-test('a clean-up beside a child that is being undone runs in full after a fix', () =>
+test("a workflow's clean-up runs in full after a code fix, while a child workflow is being undone", () =>
   inWorld(async world => {
     const code = (hasBug: boolean) => async (ctx: Ctx) => {
       void ctx.child(part, undefined).catch(() => {})

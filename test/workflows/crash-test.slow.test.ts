@@ -144,7 +144,7 @@ describe('passes', () => {
   })
 })
 
-describe('fails', () => {
+describe('the crash test of a workflow fails', () => {
   test('for an effect that is not idempotent, and replays that point', async () => {
     const group = groupOf(ctx => ctx.step('charge', () => void charges.set(`${charges.size}`, 40)))
     const { message, point, seed } = await failureOf(crashTest(group, bank))

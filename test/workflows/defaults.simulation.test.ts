@@ -9,7 +9,7 @@ const DAY = 86_400_000
 const REUSED = { code: 'idempotency-key-reused' }
 const fail = (ctx: Ctx): Promise<never> => ctx.step('pay', () => Promise.reject(new Error('down')), { attempts: 1 })
 
-describe('the clean-up of a cancelled run', () => {
+describe('the clean-up of a cancelled workflow run', () => {
   const code = (cleanUp: (error: unknown) => unknown) => async (ctx: Ctx) => {
     await act(ctx, 'rent')
     await ctx.receive('never').catch(cleanUp)
@@ -44,7 +44,7 @@ describe('the clean-up of a cancelled run', () => {
     }))
 })
 
-describe('a used key', () => {
+describe('a workflow key that has been used', () => {
   test('refuses a run with another input, also after a crash and after continueAsNew', () =>
     inWorld(async world => {
       deployed.job = async (ctx, input) => (typeof input === 'string' ? input : await ctx.continueAsNew(input.who))
@@ -73,7 +73,7 @@ test.for([
   [{ keep: DAY }, ['new', 'new']],
   [{ keep: DAY, keepFailed: Infinity }, ['failed', 'new']],
   [{ keep: Infinity, keepFailed: DAY }, ['new', 'done']],
-] as const)('with %o, a failed and a done run are %o after a year', ([options, statuses]) =>
+] as const)('with %o, a failed and a completed workflow run have the statuses %o after a year', ([options, statuses]) =>
   inWorld(async ({ sim }) => {
     const run = async (ctx: Ctx): Promise<unknown> => ctx.key === 'bad' && (await fail(ctx))
     const jobs = await sim.spawn(sharded(workflow(import.meta, { name: 'kept', ...options, run }), { shards: 1 }))
@@ -85,7 +85,7 @@ test.for([
   }),
 )
 
-test('a timeline has all entries, unless it is given a limit', () =>
+test("a workflow run's timeline has all entries, unless it is given a limit", () =>
   inWorld(async ({ run }) => {
     deployed.job = ctx => Promise.all(Array.from({ length: 1_100 }, () => ctx.sleep(1)))
     const { ask } = run()
@@ -94,7 +94,7 @@ test('a timeline has all entries, unless it is given a limit', () =>
     expect(lists.map(list => list.length)).toEqual([1_100, 1_050, 1_050])
   }))
 
-test('the pages of a search hold all failed runs', () =>
+test('the pages of a search for failed workflow runs together hold all of them', () =>
   inWorld(async ({ run, jobs }) => {
     deployed.job = fail
     await Promise.allSettled(Array.from({ length: 110 }, (_, n) => run(`${n}`).ask.run()))

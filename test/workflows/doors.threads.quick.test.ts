@@ -87,7 +87,7 @@ test('a door on a workflow is refused unless it names signals that exist', () =>
   expect(() => door(refunds, { calls: ['start'], signals: ['note'], allow: anyone })).toThrow(/'signal' in its calls/)
 })
 
-test('a door on a group is refused unless it is for anyone, or says which keys its callers reach', () => {
+test('a door on a sharded group is refused unless it allows anyone, or says which keys its callers may reach', () => {
   const user = identity<string>('user')
   const wayOut = /key: user.key.*enter:.*allKeys: true/
   // @ts-expect-error -- each user would reach every run

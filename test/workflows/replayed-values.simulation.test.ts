@@ -18,7 +18,7 @@ const draw = () => ({
 type Drawn = ReturnType<typeof draw>
 const distinct = (values: readonly unknown[]): number => new Set(values.map(value => JSON.stringify(value))).size
 
-test('each place of a function gets values of its own, and the same after waits, a crash and a retry', () =>
+test('a workflow draws distinct random values at each point of its code, and the same ones after waits, a crash and a retry', () =>
   inWorld(async world => {
     const seen = new Map<string, Drawn[]>()
     const note = (place: string): void => void seen.set(place, [...(seen.get(place) ?? []), draw()])
@@ -53,7 +53,7 @@ test('each place of a function gets values of its own, and the same after waits,
     expect(seen.get('a slept 1')![0]!.times[0]! - seen.get('a top')![0]!.times[0]!).toBeGreaterThanOrEqual(5_100)
   }))
 
-test('a run that continues, and a later run under the same key, draw other ids', () =>
+test('a workflow run that continues as new, and a later run under the same key, draw different UUIDs', () =>
   inWorld(async ({ run }) => {
     deployed.job = async (ctx, ids: string[] = []) =>
       ids.length < 2 ? await ctx.continueAsNew([...ids, randomUUID()]) : ids
@@ -62,7 +62,7 @@ test('a run that continues, and a later run under the same key, draw other ids',
     expect(distinct([...first, ...((await run().ask.run()) as string[])])).toBe(4)
   }))
 
-test("steps, listeners and other code keep the real clock and Date's identity while a function runs", () =>
+test("steps, listeners and other code keep the real clock and Date's identity while a workflow function runs", () =>
   inWorld(async ({ run, sim }) => {
     class Stamp extends Date {}
     const isReal = (): boolean =>
@@ -84,7 +84,7 @@ test("steps, listeners and other code keep the real clock and Date's identity wh
     expect([...checks, isReal()]).toEqual([true, true, true, true])
   }))
 
-test('a fake Date and a spy work between runs, and leave nothing behind', () =>
+test('a fake Date and a spy work between workflow runs, and leave nothing behind', () =>
   inWorld(async ({ run }) => {
     deployed.job = async ctx => Date.now() === ctx.now()
     await run('before').ask.run()
@@ -103,7 +103,7 @@ test.each([
   ['randomBytes', () => randomBytes(4)],
   ['randomInt', () => randomInt(9)],
   ['getRandomValues', () => crypto.getRandomValues(new Uint8Array(4))],
-])('%s makes a run stuck before a step gets the value, and not in a step', (name, source) =>
+])('%s in a workflow function makes the run stuck before a step gets the value, and is allowed inside a step', (name, source) =>
   inWorld(async world => {
     const used: unknown[] = []
     deployed.job = async ctx => {
@@ -123,7 +123,7 @@ test.each([
   }),
 )
 
-test('a run that returns random bytes is stuck', () =>
+test('a workflow run that returns random bytes gets stuck', () =>
   inWorld(async world => {
     deployed.job = async () => randomBytes(4).toString('hex')
     await world.run().ask.start()
@@ -134,7 +134,7 @@ test('a run that returns random bytes is stuck', () =>
 const { Temporal } = globalThis as unknown as {
   Temporal?: { Now: Record<string, (zone?: string) => { toString(): string }> }
 }
-test.runIf(Temporal)('Temporal.Now shows the time of Date', () =>
+test.runIf(Temporal)('in a workflow, Temporal.Now shows the same time as Date', () =>
   inWorld(async ({ run }) => {
     deployed.job = async ctx => {
       await ctx.sleep(3_600_000)
@@ -147,7 +147,7 @@ test.runIf(Temporal)('Temporal.Now shows the time of Date', () =>
   }),
 )
 
-test('a loop that waits for the next millisecond ends', () =>
+test("a workflow's busy loop that waits for the next millisecond ends", () =>
   inWorld(async ({ run }) => {
     deployed.job = async () => {
       const first = Date.now()
@@ -156,7 +156,7 @@ test('a loop that waits for the next millisecond ends', () =>
     expect(await run().ask.run()).toBe(1)
   }))
 
-test('a journal that follows from a real random number is tried with other seeds until it fits', () =>
+test('a workflow journal that depends on an unrecorded random number is replayed with other seeds until it fits', () =>
   inWorld(async world => {
     const code = (isHeads: () => boolean) => async (ctx: Ctx) => {
       await ctx.step(isHeads() ? 'heads' : 'tails', () => {})
@@ -172,7 +172,7 @@ test('a journal that follows from a real random number is tried with other seeds
     expect(await world.run().ask.status()).toMatchObject({ status: 'done' })
   }))
 
-test('a crash test passes with an id that the function draws', async () => {
+test('a crash test passes for a workflow that generates a UUID', async () => {
   reset()
   const charges = new Set<string>()
   deployed.job = async ctx => {
@@ -201,7 +201,7 @@ const diary = behavior(import.meta, {
   },
 })
 
-test('a replicated handler gets the time of its log after a fake Date has come and gone', () =>
+test('a replicated handler gets the time of its log after a fake Date was installed and removed', () =>
   inWorld(async ({ run, sim }) => {
     deployed.job = async () => Date.now()
     await run().ask.run()
@@ -210,7 +210,7 @@ test('a replicated handler gets the time of its log after a fake Date has come a
     expect([await ref.ask.write(), Date === RealDate]).toEqual([[0, 0, 2], true])
   }))
 
-test('replicas agree on the time and on random numbers, and refuse to draw an id', () =>
+test('replicas agree on the time and on random numbers, and refuse to generate a UUID', () =>
   simulate(1, async sim => {
     const problems: string[] = []
     sim.on('log', ({ text }) => problems.push(text))

@@ -487,7 +487,7 @@ describe('children', () => {
       expect(world.logs).toEqual([expect.stringMatching(/^brief\/ship .* repeats all its steps/)])
     }))
 
-  test('a shared one is retried with the parent that waits for it', () =>
+  test('a child workflow that parents share is retried with the parent that waits for it', () =>
     inWorld(async world => {
       deployed.job = (ctx, name?: string) => (name ? step(ctx, name) : ctx.child(job, 'ship', { key: 'shared' }))
       broken = ['ship']

@@ -44,7 +44,7 @@ const thenReceive =
     return await ctx.receive('x', { within: 1_000 })
   }
 
-describe('a receive that has lost', () => {
+describe("a workflow's receive that has lost a race", () => {
   test.for<[string, (ctx: Ctx) => Promise<unknown>]>([
     ['to a sleep', ctx => Promise.race([ctx.receive('x'), ctx.sleep(1_000)])],
     ['to a step, in any', ctx => Promise.any([ctx.receive(['x', 'y']), ctx.step('s', ignore)])],

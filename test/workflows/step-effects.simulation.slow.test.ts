@@ -234,7 +234,7 @@ test('a step that only reads before it is refused is no problem', () =>
     expect((await twoAttempts(world, 'throw', nothing, next, { undo })).result).toBe('closed')
   }))
 
-test('a run that is stuck at a refused step is undone once its code says so', () =>
+test('a workflow run that is stuck at a refused step is undone once the step has undoRefused', () =>
   inWorld(async world => {
     const work: Work = step =>
       at(step, 'a')

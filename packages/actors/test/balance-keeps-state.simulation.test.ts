@@ -52,7 +52,7 @@ describe.each([
   })
 })
 
-test('a move that a program asks for keeps an object without a prototype', () =>
+test('an explicit move keeps an object without a prototype in the state', () =>
   simulate(
     1,
     async sim => {

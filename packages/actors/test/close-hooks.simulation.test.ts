@@ -168,7 +168,7 @@ test('a hook that throws is a fault, and keeps no other from running', () =>
     expect([faults, saved.length]).toEqual([['stopping'], 1])
   }))
 
-test('with drain: false it does not wait for what was in a mailbox before', () =>
+test('close({ drain: false }) does not wait for messages that were already in a mailbox', () =>
   run(async () => {
     const [to] = [await sim.spawn(ledger), await sim.spawn(customer, 10)]
     let dead = 0

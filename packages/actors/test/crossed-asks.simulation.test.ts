@@ -59,7 +59,7 @@ async function expectOneFailure(run: () => Promise<unknown[]>, withinMs = 1_000)
   expect(sim.now() - began).toBeLessThan(withinMs)
 }
 
-test.each([2, 3, 20])('exactly one ask in a cycle of %i handlers fails, within a second', size =>
+test.each([2, 3, 20])('exactly one ask in a deadlock of %i handlers fails, within a second', size =>
   eachPlacement(size, ring => expectOneFailure(() => inRing(ring, () => askNext))),
 )
 
@@ -67,24 +67,24 @@ test.each<[string, Step, 'run' | 'read']>([
   ['readonly handlers', askNext, 'read'],
   ['asks of cancellable handlers', (_, [next]) => outcome(next!.ask.cancellable()), 'run'],
   ['asks without a deadline', (_, [next]) => outcome(next!.with({ deadline: Infinity }).ask.ping()), 'run'],
-])('a cycle of %s is found', (_, step, method) =>
+])('an ask cycle of %s is detected', (_, step, method) =>
   eachPlacement(2, ring => expectOneFailure(() => inRing(ring, () => step, method))),
 )
 
-test('a cycle through an actor that was idle is found', () =>
+test('an ask cycle through an actor that was idle is detected', () =>
   eachPlacement(3, async ([one, other, relay]) => {
     const start = (ref: Member, step: Step, peers: Member[]) => ref.ask.run(steps.push(step) - 1, peers)
     const viaRelay: Step = (_, [via, to]) => outcome(via!.ask.relay(to!))
     await expectOneFailure(() => Promise.all([start(one!, viaRelay, [relay!, other!]), start(other!, askNext, [one!])]))
   }))
 
-test('a cycle is found a second after its last ask, however old the others are', () =>
+test('an ask cycle is detected a second after its last ask, however old the others are', () =>
   eachPlacement(3, async ring => {
     const late: Step = (ctx, peers) => sim.sleep(3_000).then(() => askNext(ctx, peers))
     await expectOneFailure(() => inRing(ring, at => (at === 1 ? late : askNext)), 4_000)
   }))
 
-test('the ask with the shortest deadline fails, and its error names the handlers', () =>
+test('in an ask cycle, the ask with the shortest deadline fails, and its error names the handlers', () =>
   eachPlacement(3, async ring => {
     for (const hasty of ring.keys()) {
       const step: Step = (_, [next]) => next!.with({ deadline: 2_000 }).ask.ping().catch(String)
@@ -114,14 +114,14 @@ test.each<[string, Step]>([
       await sim.sleep(3_000)
     },
   ],
-])('an ask waits for a handler that %s', (_, step) =>
+])('no ask cycle is reported while an ask waits for a handler that %s', (_, step) =>
   eachPlacement(2, async ring => {
     const hasty: Step = (_, [next]) => outcome(next!.with({ deadline: 4_000 }).ask.ping())
     expect((await inRing(ring, at => (at === 0 ? hasty : step)))[0]).toBe('pong')
   }),
 )
 
-test('a cycle is found among actors that have moved to three nodes', () =>
+test('an ask cycle is detected among actors that have moved to three nodes', () =>
   simulateNodes(1, async cluster => {
     const a = (sim = cluster.system('a'))
     const ring = await Promise.all(cluster.names.map(() => a.spawn(peer)))

@@ -10,7 +10,7 @@ const nested = goroutine(import.meta, 'nested', ctx => onEach(ctx))
 test.each([
   [0, ['0 of 1 on 0']],
   [3, ['0 of 3 on 1', '1 of 3 on 2', '2 of 3 on 3']],
-])('with %i threads, each member has its index, the count and a thread of its own', (threads, expected) =>
+])('with %i threads, each goroutine of a group on all threads has its index, the count and a thread of its own', (threads, expected) =>
   simulate(
     1,
     async sim => {
@@ -25,7 +25,7 @@ test.each([
 test.each([
   [true, ['0 of 2 on 1', '1 of 2 on 2']],
   [false, ['0 of 1 on 2']],
-])('a lost thread gets a member only if it is replaced: %s', (replaceThreads, expected) =>
+])('a group with a goroutine on each thread includes a lost thread only if it is replaced: %s', (replaceThreads, expected) =>
   simulate(
     1,
     async sim => {
@@ -38,7 +38,7 @@ test.each([
   ),
 )
 
-test('threads that start on demand get their members too', async () => {
+test('a group with a goroutine on each thread includes the threads that start on demand', async () => {
   await using system = await createSystem()
   const shares = await onEach(system)
   expect(shares).toEqual(shares.map((_, index) => `${index} of ${shares.length} on ${index + 1}`))

@@ -131,7 +131,7 @@ onBoth((the, threads) => {
       },
     )
 
-    test('an unhandled rejection is an event and nobody’s fault', async () => {
+    test('an unhandled rejection is emitted as an event, and fails no actor', async () => {
       const ref = await the().system.spawn(liver, { label: 'a', diary: await write() }, far)
       await ref.ask.add(1)
       expect(await ref.ask.reject()).toBe('replied')

@@ -31,7 +31,7 @@ export const counter = behavior(import.meta, {
 })
 
 test.for(SIZES.flatMap(size => [0, 1].map(from => ({ size, from }))))(
-  'a move keeps a state of $size bytes on thread $from, whose getter sends',
+  'a move keeps a state of $size bytes on thread $from, whose getter sends a message during encoding',
   ({ size, from }) =>
     simulate(1, async sim => {
       const other = await sim.spawn(sink, undefined, { on: thread(2) })
@@ -43,7 +43,7 @@ test.for(SIZES.flatMap(size => [0, 1].map(from => ({ size, from }))))(
     }),
 )
 
-test('a move to another node keeps a state whose getter sends', () =>
+test('a move to another node keeps a state whose getter sends a message during encoding', () =>
   simulateNodes(1, async cluster => {
     const system = cluster.system('a')
     const other = await system.spawn(sink, undefined, { on: thread(0) })
@@ -53,7 +53,7 @@ test('a move to another node keeps a state whose getter sends', () =>
     expect([await ref.ask.get(), await ref.ask.heard()]).toEqual([7, ['xxx']])
   }))
 
-test('an upgrade in place keeps a state whose getter sends', () =>
+test('an upgrade in place keeps a state whose getter sends a message during encoding', () =>
   simulate(1, async sim => {
     const other = await sim.spawn(sink, undefined, { on: thread(2) })
     onRead = () => tellList(other)

@@ -117,7 +117,7 @@ test('byKey refuses a message without a key, and goes on', LIMITS, () =>
 )
 
 test(
-  'a member that faults starts again in place, and one that its ref stops is replaced while the others go on',
+  'a pool member that faults restarts in place, and one that is stopped by its ref is replaced while the others continue',
   LIMITS,
   () =>
     search(async sim => {

@@ -280,7 +280,7 @@ onBoth((the, threads) => {
     await each.until('deadLetter', ({ to, method }) => to === ref.id && method === 'note')
   })
 
-  test('stop ends it after its mailbox', async () => {
+  test('ref.stop() ends the actor after it has handled the messages in its mailbox', async () => {
     const { system } = the()
     const [ref, keeper] = [await system.spawn(asker), await system.spawn(asker)]
     for (let i = 0; i < 50; i++) ref.tell.tell(keeper, 'note', [i])

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { villain } from './fixtures/losses.ts'
 import { stage } from './fixtures/stage.ts'
 
-test('exceptions in callbacks are events, of which a flood is counted, and the thread goes on', async () => {
+test('exceptions in callbacks are emitted as events, a flood of them only as a count, and the thread continues', async () => {
   const on = await stage({ threads: 1 })
   const ref = await on.system.spawn(villain, undefined, { on: thread(1) })
   await ref.ask.add()

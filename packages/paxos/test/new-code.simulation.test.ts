@@ -383,7 +383,7 @@ describe('replicas with different code', () => {
   })
 })
 
-describe.each([1, 3])('a field that state() has gained, with %i replicas', replicas => {
+describe.each([1, 3])('a field that new code adds to state(), with %i replicas', replicas => {
   type Fees = Context<{ fees: number; limits: Record<string, number> }>
   const handlers = {
     charge: (ctx: Fees) => (ctx.state.fees += 1),
@@ -408,7 +408,7 @@ describe.each([1, 3])('a field that state() has gained, with %i replicas', repli
     for (const member of group.members) expect(group.stale(member, 'limits')).toEqual({ day: 1, week: 7 })
     expect(group.logged).toEqual([])
   })
-  test('is not one that a handler has deleted', () => {
+  test('is not confused with a field that a handler has deleted', () => {
     const group = opened(replicas, BEFORE)
     group.ask('lift')
     for (const code of [BEFORE, AFTER, AFTER]) {
@@ -456,7 +456,7 @@ describe.each([1, 3])('a field that state() has gained, with %i replicas', repli
   })
 })
 
-describe.each([1, 3])('a field that state() has gained, while the data lacks the init, with %i replicas', replicas => {
+describe.each([1, 3])('when new code adds a field to state(), and the stored data lacks the init argument, an actor with %i replicas', replicas => {
   interface Init {
     readonly rates: { readonly fee: number }
     readonly isGold?: boolean

@@ -52,7 +52,7 @@ test.for([1, 2])('the stop of a key follows the earlier tells, on the node that 
     simulated,
   ),
 )
-test('a stop waits for the backlog at the node that has served the key before a join', () =>
+test('the stop of an available key waits for its backlog on the node that served it before a join', () =>
   simulateNodes(
     3,
     async cluster => {
@@ -72,7 +72,7 @@ test('a stop waits for the backlog at the node that has served the key before a 
     },
     simulated,
   ))
-test('a second stop follows more tells than are held for a key that is stopping', () =>
+test('a second stop of an available key comes after all earlier tells, even more than the host holds for a stopping key', () =>
   simulateNodes(
     4,
     async cluster => {

@@ -93,11 +93,11 @@ async function crashAtRandom(cluster: SimulatedNodes): Promise<void> {
     expect(events, `the join after: ${fault}`).toEqual([])
   }
 }
-test.each(SEEDS)('each emptied shard is reported once, without any call to its keys, with seed %i', seed =>
+test.each(SEEDS)('each shard that has lost its keys is reported once, without any call to them, with seed %i', seed =>
   simulateNodes(seed, crashAtRandom, { threads: 2 }),
 )
 
-test("the loss of the coordinator's node reaches a node that only calls, and begins to listen late", () =>
+test("the loss of the coordinator's node is reported on a node that hosts no shard and adds its listener late", () =>
   simulateNodes(1, async cluster => {
     await open(cluster.system('a'))
     const b = cluster.system('b')

@@ -6,7 +6,7 @@
 // - Only what a program passes is checked here. Options that were stored, or that another node has sent, are not.
 import { InvalidCall } from './refusal.ts'
 
-/** For each kind of value, the words that complete "it must be". */
+/** For each type of option, the text that completes "it must be" in an error message. */
 const WANTED = {
   any: 'anything',
   boolean: 'true or false',

@@ -18,7 +18,7 @@ const KIB = 1024
 const PER_MILLE = 1000
 const THREAD_IDS = 4096
 const MARKS = 4096
-/** The bits of a mark that tell its actor from others with the same word. They are 0 if several need that word. */
+/** The bits of a backlog mark that identify its actor among those with the same slot. 0 if several share the slot. */
 const TAG = ~0xffff
 /** In place of a thread's KiB: the thread has ended, and may publish nothing more. */
 const ENDED = -1

@@ -14,7 +14,7 @@ export interface MailboxSize {
   readonly bytes: number
 }
 
-/** What a program gets for the limit that it leaves out of `mailbox`. */
+/** The default for whichever limit a program leaves out of the option `mailbox`. */
 const BOUNDED_MAILBOX: MailboxSize = { capacity: 2 ** 21, bytes: 128 * 2 ** 20 }
 
 /** Returns the limits for a `mailbox` option. `inherited` are those without it. */

@@ -34,7 +34,7 @@ export interface Backup {
   readonly unpaused?: readonly string[]
 }
 
-/** It may call `saveStore` at the moment at which the store of persistent actors fits the data that it saves. */
+/** Saves all `dataDir`s into a backup. It may call `saveStore` at the moment when the store is consistent with them. */
 type SaveDataDirs = (by: Sends, folder: string, saveStore?: () => Promise<void>) => Promise<Partial<Backup>>
 /** Only @troupe/paxos can pause the tells of replicas, which other nodes may have although this program lacks it. */
 let declared: SaveDataDirs = async (by, folder) => {
@@ -62,7 +62,7 @@ export async function writeBackup(
     ...lists
   } = await writeFolder(folder, async draft => {
     const saved = await save(by, draft)
-    if (options.partial !== true) await refuseGaps(by, saved)
+    if (options.partial !== true) await refuseIncompleteBackup(by, saved)
     return saved
   })
   const backup = { groups, nodes, ...Object.fromEntries(Object.entries(lists).filter(([, list]) => list?.length > 0)) }
@@ -71,7 +71,7 @@ export async function writeBackup(
   return backup
 }
 
-async function refuseGaps(by: Sends, { omitted = [], unpaused = [] }: Partial<Backup>): Promise<void> {
+async function refuseIncompleteBackup(by: Sends, { omitted = [], unpaused = [] }: Partial<Backup>): Promise<void> {
   const hasData = await Promise.all(omitted.map(item => hasActorData(by, item)))
   const gaps = [...gapsOf({ omitted: omitted.filter((_, at) => hasData[at]), unpaused })]
   if (gaps.length === 0) return

@@ -7,7 +7,7 @@ import type { ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
 
 /** The clock gains 1 ms for this many reads, so that a loop that waits for the next millisecond ends. */
 const READS_PER_MS = 10_000
-/** So many hexadecimal digits fill the 52 bits of a fraction. */
+/** The number of hexadecimal digits that fill the 52 bits of a double's fraction. */
 const FRACTION_DIGITS = 13
 
 export class SeededValues implements ReplayedValues {

@@ -47,7 +47,7 @@ export interface Incoming {
   callerTag?: string
   /** If it is set, a caller with another hash is refused. */
   expectedCallerTag?: string | undefined
-  /** Set for a call on a WebSocket, which must not overtake earlier ones. */
+  /** The position of a call in the order of its WebSocket, so that it does not overtake earlier calls. */
   position?: Position | undefined
   /** The body in chunks. Throws if other code has read it. */
   readonly body: AsyncIterable<Uint8Array> | undefined

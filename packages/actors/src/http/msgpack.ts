@@ -26,22 +26,22 @@ const MSGPACK: Encoding = {
 
 /** Encodes a value. Throws TypeError if a part of it cannot be encoded. */
 export function toMsgpack(value: unknown): Uint8Array {
-  return new Uint8Array(packr.pack(forPackr(treeOf(value, 'reply', MSGPACK))))
+  return new Uint8Array(packr.pack(toMsgpackTree(treeOf(value, 'reply', MSGPACK))))
 }
 /** Decodes a value. Throws if the bytes are not valid msgpack, or use a feature that is not accepted. */
 export function fromMsgpack(bytes: Uint8Array): unknown {
-  return decodeTree(treeIn(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)), Infinity)
+  return decodeTree(decodeMsgpackTree(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)), Infinity)
 }
 
 /**
  * Replaces what msgpackr would write wrongly. It writes integers from 2^32 as floats, and knows a record only by its
  * `constructor`, which may be a key. It has no such trouble with bigints and Maps. Other records stay records.
  */
-function forPackr(tree: unknown): unknown {
+function toMsgpackTree(tree: unknown): unknown {
   if (typeof tree === 'string') return tree.toWellFormed()
   if (typeof tree === 'number')
     return Number.isSafeInteger(tree) && (tree >= 2 ** 32 || tree < -(2 ** 31)) ? BigInt(tree) : tree
-  if (Array.isArray(tree)) return [...(tree as unknown[])].map(forPackr)
+  if (Array.isArray(tree)) return [...(tree as unknown[])].map(toMsgpackTree)
   if (typeof tree !== 'object' || tree === null) return tree
   const record = tree as Record<string, unknown>
   if (record.constructor !== Object) return typeOf(tree) === 'Object' ? asMap(record) : tree
@@ -49,13 +49,13 @@ function forPackr(tree: unknown): unknown {
   if (!keys.every(key => key.isWellFormed())) return asMap(record)
   let copy: Record<string, unknown> | undefined
   for (const key of keys) {
-    const item = forPackr(record[key])
+    const item = toMsgpackTree(record[key])
     if (item !== record[key]) (copy ??= { ...record })[key] = item
   }
   return copy ?? record
 }
 const asMap = (record: object): Map<string, unknown> =>
-  new Map(Object.entries(record).map(([key, item]) => [key.toWellFormed(), forPackr(item)]))
+  new Map(Object.entries(record).map(([key, item]) => [key.toWellFormed(), toMsgpackTree(item)]))
 
 /** The variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */
 const SIZES: Readonly<Record<number, readonly [kind: 'bytes' | 'text' | 'ext' | 'list' | 'map', lengthBytes: number]>> =
@@ -90,7 +90,7 @@ const FIXED_SIZES: Readonly<Record<number, number>> = {
 }
 
 /** Throws unless the bytes are exactly one value, nested at most MAX_DEPTH levels deep. */
-function treeIn(bytes: Buffer): unknown {
+function decodeMsgpackTree(bytes: Buffer): unknown {
   let at = 0
   /** Skips `length` bytes, and returns where they begin. */
   const take = (length: number): number => {

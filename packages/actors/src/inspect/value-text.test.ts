@@ -65,6 +65,6 @@ test.each([
   ['[{"$undefined":true},{"$bytes":"AQ=="}]', '[undefined, Uint8Array(1 bytes: 01)]'],
   ['{"$codec":["Money",{"cents":{"$bigint":"5"}}]}', 'Money({ cents: 5n })'],
   ['{"$future":[1]}', 'future([1])'],
-])('the stored value %s is written without its tags', (json, text) =>
+])("the stored value %s is displayed without the store's type tags", (json, text) =>
   expect(valueText(readStored(json), 100).text).toBe(text),
 )

@@ -45,7 +45,7 @@ export class Attempt {
     return result
   }
 
-  /** Takes the attempt back, and says whether another one may succeed. */
+  /** Rolls back the attempt to handle an event, and returns whether a retry may succeed. */
   takeBack(error: unknown): Pick<EventFailureWire, 'error' | 'isFinal'> {
     try {
       this.#undo()
@@ -62,7 +62,7 @@ export class Attempt {
     const cell = this.#ctx[scopeOwner]()
     const emitted = cell.extra?.feed?.count(turn) ?? 0
     const rules = this.#inner.options?.[this.#handler]
-    // A replica does not retry.
+    // A replica does not retry an event, so it needs no copy of the state.
     const restore = synchronous || rules?.idempotent || rules?.readonly ? undefined : this.#copyState()
     return () => {
       cell.extra?.feed?.discard(turn, emitted)

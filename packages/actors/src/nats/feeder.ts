@@ -121,7 +121,7 @@ export class Feeder {
   #previousGeneration = 0
   #failing = ''
   #tries = 0
-  /** Set while an event is retried. An operator aborts it to have the event set aside. */
+  /** Set while an event is retried. An operator aborts this controller to have the event set aside. */
   #retrying: AbortController | undefined = undefined
   /** Why the last attempt to read or handle an event has failed, until one succeeds. */
   #obstacle: string | null = null

@@ -81,7 +81,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   visit: Visit | undefined = undefined
   /** True if a timeout has ended the activation before this one, which has passed work on. */
   readonly hasInheritedWork: boolean
-  /** Set after a timeout: the work for the next activation. */
+  /** Set after a turn's timeout: the work that the key's next activation takes over. */
   #leftWork: LeftWork | undefined = undefined
 
   /** Starts to claim the key of the cell. */

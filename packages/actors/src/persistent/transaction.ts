@@ -33,7 +33,7 @@ export class Transaction {
   resends: (() => void)[] | undefined = undefined
   /** The rows that the turn has read and not set, by their values. */
   readRows: Map<unknown, Row> | undefined = undefined
-  /** Set if the transaction must not commit. */
+  /** The error that keeps the transaction from committing, if any. */
   failure: Error | undefined = undefined
   forgets = false
   isImplicit = false
@@ -174,7 +174,7 @@ export class Transactions {
   }
 }
 
-/** What a held message takes of the heap besides its arguments. */
+/** The heap overhead of a message that is held until the commit, besides its arguments. */
 const HELD_SEND_BYTES = 512
 
 /** Holds a persistent actor's plain tells, forwards and deferred replies as effects of its transactions. */

@@ -155,7 +155,7 @@ class HandlerCall implements AwaitingCall {
   #finish(outcome: Outcome, hasAwaited: boolean): void {
     const { transactions, commits } = this.#activation
     const transaction = this.transaction
-    if (this.#turn.method.readonly) this.#checkRead('error' in outcome ? outcome.error : undefined)
+    if (this.#turn.method.readonly) this.#checkReadonlyTurn('error' in outcome ? outcome.error : undefined)
     const isDeferred = this.#turn.fate === 'forwarded' || ('value' in outcome && outcome.value instanceof DeferredReply)
     if ('error' in outcome && outcome.error instanceof Refusal && transaction?.delivery !== undefined) {
       if (this.#putsOff(transaction, outcome.error)) return
@@ -198,7 +198,7 @@ class HandlerCall implements AwaitingCall {
     return isKept
   }
 
-  #checkRead(thrown: unknown): void {
+  #checkReadonlyTurn(thrown: unknown): void {
     try {
       this.#activation.lateChanges?.afterRead(this.#turn.method.name, thrown)
     } catch (error) {

@@ -29,13 +29,13 @@ test.each([
   'postgres://host/shop?pass%77ord=secret',
   'postgres://host/shop?sslkey=secret',
   "host=h password = 'secret'",
-])('the JSON of %s hides its secret, and is refused as a store', text => {
+])('the JSON of the store description %s hides its secret, and cannot be used as a store', text => {
   const json = JSON.stringify(postgres(text))
   expect(json).not.toContain('secret')
   expect(() => parseConnectionString((JSON.parse(json) as PostgresDescription).url)).toThrow('pass the URL itself')
 })
 
-test('a description without a secret survives JSON', () => {
+test('a store description without a secret survives a round trip through JSON', () => {
   const store = postgres('postgres://user@host:5432/shop?sslmode=require')
   expect(JSON.parse(JSON.stringify(store))).toEqual(store)
 })

@@ -98,9 +98,9 @@ export class StoreService {
   readonly #monitor: HealthMonitor
   readonly #groups = new Set<string>()
   readonly #totals: StoreTotals = { transactions: 0, transactionMs: 0, commits: 0, fenced: 0, failures: 0 }
-  readonly #confirmed = new ConfirmedBatches()
-  readonly #singletons = new SingletonLocks()
-  /** When the next look for lost commits is due, and the total of failures at the last one. */
+  readonly #confirmedBatches = new ConfirmedBatches()
+  readonly #singletonLocks = new SingletonLocks()
+  /** When the next check for lost commits is due, and the total of failures at the last check. */
   #lossCheck = { at: -Infinity, failures: 0 }
   #backlog: readonly GroupStatistics[] = []
   #readingBacklog: Promise<void> | undefined
@@ -162,7 +162,7 @@ export class StoreService {
       case 'singleton':
         await this.#info()
         this.#presence ??= this.#startPresence()
-        return await this.#singletons.standingOf(args[0] as string, this.#deps.clock.now())
+        return await this.#singletonLocks.standingOf(args[0] as string, this.#deps.clock.now())
     }
   }
 
@@ -184,18 +184,20 @@ export class StoreService {
       renew: renewal =>
         this.#isClosed ? processes.renew(renewal) : this.#watched('renew', store => this.#renew(store, renewal)),
       onMode: mode =>
-        this.#singletons.update(mode, clock.now(), requests => this.#lock({ thread: 0, evicts: false, requests })),
+        this.#singletonLocks.update(mode, clock.now(), requests => this.#lock({ thread: 0, evicts: false, requests })),
       onOthers: count => this.#monitor.sharedWith(count),
     })
   }
 
-  /** A node that only reads would serve lost state for good. So no renewal after an outage lets turns start without a look. */
+  /**
+   * Renews the process's lease. After an outage it checks for lost commits, or a read-only node would serve lost state.
+   */
   async #renew(store: StateStore, renewal: Renewal): Promise<Renewed | undefined> {
     const [now, { failures }] = [this.#deps.clock.now(), this.#totals]
     if (now < this.#lossCheck.at && failures === this.#lossCheck.failures) return await store.processes.renew(renewal)
     const [renewed, hasLost] = await Promise.all([
       store.processes.renew(renewal),
-      this.#confirmed.hasLostAny(store, renewal.now),
+      this.#confirmedBatches.hasLostAny(store, renewal.now),
     ])
     this.#lossCheck = { at: now + LOSS_CHECK_INTERVAL_MS, failures }
     if (hasLost) this.#rewound()
@@ -203,7 +205,7 @@ export class StoreService {
   }
 
   #rewound(): void {
-    this.#confirmed.clear()
+    this.#confirmedBatches.clear()
     this.#monitor.rewound()
     this.#deps.onRewound()
   }
@@ -223,7 +225,7 @@ export class StoreService {
     this.#isInUse = true
     const result = await this.#watched(batch.writer, store => store.exchange(batch))
     if (result.kind === 'applied') this.#count(batch, result, clock.now() - startedAt)
-    if (result.kind === 'applied' && result.recorded) this.#confirmed.add(batch)
+    if (result.kind === 'applied' && result.recorded) this.#confirmedBatches.add(batch)
     if (result.kind === 'applied' && batch.isAside) this.#reportBlocked(batch, result)
     if (result.kind === 'slow' || (result.kind === 'rejected' && result.isDamage)) {
       this.#totals.failures++

@@ -32,7 +32,7 @@ export class SingletonLocks {
     return standing
   }
 
-  /** Call it with each new view. */
+  /** Updates the singletons' locks. Call it with each new view of the processes that share the store. */
   async update(
     mode: PresenceView['mode'],
     now: number,

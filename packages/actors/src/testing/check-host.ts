@@ -27,7 +27,7 @@ const [FIRST_PAUSE_MS, PAUSE_GROWTH] = [8, 1.06]
 const REPAIR_MS = 5_000
 const MAX_STEPS = 20_000_000
 
-/** One run of a call: its number, and a random mark. */
+/** One execution of a call: the call's number, and a random value that tells it from a second execution. */
 type Entry = readonly [call: number, mark: number]
 const defineRecorder = () =>
   behavior(moduleAt(import.meta), {

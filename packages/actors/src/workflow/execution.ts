@@ -126,9 +126,9 @@ export class Execution {
   readonly #unheard: UnheardSignals
   #time: number
   #round = 0
-  /** The time of `Date`. */
+  /** The time that `Date` returns in the workflow function. */
   #dateTime = -Infinity
-  /** Set from the delivery of an outcome until `advance`. Only then may the function use `ctx`. */
+  /** The replayed values, set from the delivery of an outcome until `advance`. Only then may the workflow use `ctx`. */
   #reaction: ReplayedValues | undefined
   #hasSeenCancel = false
   /** True if the journal shows that the function has ended before. */
@@ -358,7 +358,9 @@ export class Execution {
     return new Promise(ignore)
   }
 
-  /** What the function sets off, such as a listener or the start of steps, must not read its time and random numbers. */
+  /**
+   * Runs work that a workflow sets off, such as a listener or steps, without the workflow's time and random numbers.
+   */
   #outside(work: () => void): void {
     runAs(this.#facts, {}, work)
   }

@@ -12,7 +12,7 @@ export async function checkSameInput(store: RunStore, input: unknown): Promise<v
   const { keyData } = store
   const given = keyData.encode(input, 'input')
   const first = await firstInputOf(store)
-  if (first === undefined || first === given || sorted(first) === sorted(given)) return
+  if (first === undefined || first === given || withSortedKeys(first) === withSortedKeys(given)) return
   const message = `the run ${keyData.group}/${keyData.key} has started with another input; use another key, or call result() for that run's result`
   throw new Refusal(KEY_REUSED, undefined, { message })
 }
@@ -25,7 +25,7 @@ async function firstInputOf(store: RunStore): Promise<JsonText | undefined> {
   return rows.get(store.state.continued === undefined ? INPUT_ROW : FIRST_INPUT_ROW)
 }
 
-function sorted(text: JsonText): string {
+function withSortedKeys(text: JsonText): string {
   return JSON.stringify(JSON.parse(text), (_, value: unknown) =>
     typeof value !== 'object' || value === null || Array.isArray(value)
       ? value

@@ -117,7 +117,7 @@ export interface FailedAttempt {
   readonly startedAt: number
   /** When it has failed. */
   readonly endedAt: number
-  /** What it has thrown, as text. A door hides it. */
+  /** The error that the attempt has thrown, as text. A door hides it. */
   readonly error: string
 }
 

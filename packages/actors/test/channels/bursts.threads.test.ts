@@ -86,7 +86,7 @@ test('each unread value of a burst becomes a dead letter when the thread of its 
 })
 
 test.each([0, 100_000])(
-  "a new goroutine's first try finds a value that was sent before, with capacity %i",
+  "a new goroutine's first tryReceive finds a value that was sent before, with capacity %i",
   async capacity => {
     const system = await createTestSystem({ threads: 1 })
     onTestFinished(() => system.close())

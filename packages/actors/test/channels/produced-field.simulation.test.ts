@@ -23,7 +23,7 @@ const relay = behavior(import.meta, {
   },
 })
 
-test('a channel of produce is known on arrival without a special epoch, and also by the epoch that 0.8.0 gives it', () =>
+test('a channel of produce() is recognized on arrival at another thread, in the current encoding and in that of 0.8.0', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -27,7 +27,7 @@ describe('no thread waits for a third one', () => {
     }),
   )
 
-  test.each([1, 4])('a blocked thread with a waiter holds up other receivers for 2 ms, with capacity %i', capacity =>
+  test.each([1, 4])('a blocked thread with a pending receive delays other receivers by only 2 ms, with capacity %i', capacity =>
     onRings(async cores => {
       const [sender, blocked, receiver] = everywhere<number>(cores, capacity)
       const late = blocked!.receive()
@@ -286,7 +286,7 @@ describe('trySend and tryReceive on a ring', () => {
   )
 })
 
-describe('a channel returns to a ring', () => {
+describe("a channel's buffer returns to a shared-memory ring", () => {
   const passesWithoutHome = async (cores: Cores, ends: Channel<unknown>[]): Promise<void> => {
     await cores.sim.sleep(20)
     const [sender, receiver] = ends.filter(end => chanOf(end).home === undefined)

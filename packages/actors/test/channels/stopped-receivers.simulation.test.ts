@@ -119,7 +119,7 @@ test.each(['leave', 'close'] as const)('%s() returns the value that is on its wa
   }),
 )
 
-describe('values that have left their home', () => {
+describe('values that were sent to a stopped receiver on another thread', () => {
   /** Sends each value to its own receiver on thread 1, and stops those before the values arrive. */
   async function stopReceivers<T>(cores: Cores, jobs: Channel<T>, values: T[]): Promise<void> {
     const far = cores.give(jobs, 1)
@@ -157,7 +157,7 @@ describe('values that have left their home', () => {
       expect([jobs.tryReceive()?.value, jobs.tryReceive()]).toEqual([2, undefined])
     }))
 
-  test('come before the end, although the home learns of the stop only after the close', () =>
+  test('are received before the channel ends, although its thread learns of the stop only after the close', () =>
     atHomes(async cores => {
       const jobs = cores.channel<number>(0)
       await stopReceivers(cores, jobs, [1])

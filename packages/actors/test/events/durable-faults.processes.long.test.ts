@@ -33,7 +33,7 @@ describe.skipIf(!hasNats)('durable events', { timeout: 120_000 }, () => {
     return system.on('log', ({ text }) => lines.push(text)).on('fault', () => {})
   }
 
-  test('that are refused are put aside, and can be put back', async () => {
+  test('that their handler refuses are set aside, and can be queued again', async () => {
     const system = await start('aside')
     const [ear, one] = await Promise.all([system.spawn(hearing, [2, 4]), system.spawn(teller)])
     const behind = await system.spawn(hearingPassed)

@@ -50,7 +50,7 @@ test.each([
   ['identify', '/first/note', slowForSome],
   ['enter', '/guarded/note', atOnce],
   ['a schema', '/first/noteChecked', atOnce],
-])('asks, tells and calls with a key keep their order if %s waits for some', async (_, path, identify) => {
+])('asks, tells and idempotent calls on a WebSocket keep their order if %s delays some of them', async (_, path, identify) => {
   const { first, answered, send } = await connect(identify)
   send(
     NUMBERS.map(n => ({
@@ -63,7 +63,7 @@ test.each([
   expect(await first.ask.notes()).toEqual(NUMBERS)
 })
 
-test('a refused call does not let the next one overtake an earlier one', async () => {
+test('a refused call on a WebSocket does not let the next one overtake an earlier one', async () => {
   const { first, answered, send } = await connect(slowForSome)
   send([
     { path: '/first/note', args: [0], headers: { authorization: 'slow' } },
@@ -74,7 +74,7 @@ test('a refused call does not let the next one overtake an earlier one', async (
   expect(await first.ask.notes()).toEqual([0, 2])
 })
 
-test('neither a running call nor its repeat holds up the next call', async () => {
+test('on a WebSocket, neither a running call nor its duplicate with the same idempotency key delays the next call', async () => {
   const { answered, send } = await connect(request => sleep(nameOf(request) === 'slow' ? 20 : 0, user({ name: 'ann' })))
   send([
     { path: '/first/hold', args: [], headers: { 'idempotency-key': 'one', authorization: 'slow' } },
@@ -84,7 +84,7 @@ test('neither a running call nor its repeat holds up the next call', async () =>
   await expect.poll(() => answered).toHaveLength(3)
 })
 
-test('a call whose check hangs holds up only its own actor, and only until it is cancelled', async () => {
+test('a call whose access check hangs delays only calls to its own actor, and only until it is cancelled', async () => {
   const { socket, answered, send } = await connect(hangsForSome)
   send([
     { path: '/first/note', args: [0], headers: { authorization: 'hangs' } },

@@ -176,7 +176,7 @@ test.each<[object, RegExp]>([
   expect(() => gateway(the().system, {}, options)).toThrow(message)
 })
 
-test('serve refuses a gateway that is none', async () => {
+test('serve refuses a gateway option that is not a gateway', async () => {
   const pending = Promise.resolve(the().api) as never
   await expect(serve({ gateway: pending, fetch: () => new Response() }, 0)).rejects.toThrow(/gateway is a promise/)
 })

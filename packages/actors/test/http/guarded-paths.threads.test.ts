@@ -203,7 +203,7 @@ describe.each(frameworks)('%s', (_, base, mount) => {
   // an upgrade does not pass the code that strips the prefix
   const transports = Object.entries({ ...overHttp, ...(base !== '' && overWebSockets) })
 
-  test('only staff reach a guarded door, key or handler, by any spelling and transport', async () => {
+  test('only staff reach a door, key or handler that middleware guards, by any spelling of the path and any transport', async () => {
     // Hono prints a line for each stream that its reader leaves
     const printing = vi.spyOn(console, 'error').mockImplementation(() => {})
     onTestFinished(() => printing.mockRestore())
@@ -221,7 +221,7 @@ describe.each(frameworks)('%s', (_, base, mount) => {
     expect(wrong).toEqual([])
   })
 
-  test("a shared stream's own path cannot lead its feeds around the middleware", async () => {
+  test('feeds that share one event stream cannot bypass the middleware of their own paths', async () => {
     const port = await start()
     const feeds = JSON.stringify([{ of: 1, path: '/admin/x/read' }])
     const targets = ['/api/x/../all.feeds', '/api//all.feeds', '/%61pi/all.feeds', 'http://127.0.0.1/api/all.feeds']
@@ -229,7 +229,7 @@ describe.each(frameworks)('%s', (_, base, mount) => {
       expect(reached(await send(port, target, { ...JSON_TYPE, 'troupe-carrier': 'a' }, feeds)), target).toBeUndefined()
   })
 
-  test('a page keeps its open feeds when a guarded one is refused', async () => {
+  test('a page keeps its open feeds when middleware refuses another feed', async () => {
     const page = client<Api>(`http://127.0.0.1:${await start()}/api`, { problem: () => {} })
     const keys = Array.from({ length: 30 }, (_unused, n) => `ä/${n}@`)
     const seen = new Set<string>()
@@ -297,7 +297,7 @@ describe('a server that is not node:http', () => {
   }
   const info = { remoteAddr: { hostname: '192.0.2.1' } }
 
-  test('passes feeds and other spellings through the handler that it names', async () => {
+  test('passes feeds and non-canonical paths through the request handler that it provides', async () => {
     const { api } = await createApi({ base: '/api' })
     const app: Hono = hono().all('/api/*', c => api.fetch(c.req.raw, { ...info, fetch: app.fetch }))
     expect(await firstAnswer(await app.fetch(feed('/notes/x/read')))).toBe('x')
@@ -306,7 +306,7 @@ describe('a server that is not node:http', () => {
     expect(await firstAnswer(await app.request('/api/notes/a%2Fb/read', { headers: STAFF }))).toBe('a/b')
   })
 
-  test('that names no handler refuses shared streams, logs what to write, and redirects other spellings', async () => {
+  test('that provides no request handler refuses shared event streams, logs the fix, and redirects non-canonical paths', async () => {
     const { api, logged } = await createApi({ base: '/api' })
     for (const context of [info, undefined]) expect((await api.fetch(feed('/admin/x/read'), context)).status).toBe(503)
     await expect.poll(() => logged).toEqual([expect.stringContaining('fetch: handler')])
@@ -318,7 +318,7 @@ describe('a server that is not node:http', () => {
     ])
   })
 
-  test('behind a proxy that decodes paths redirects once, and then logs what to write', async () => {
+  test('behind a proxy that decodes paths redirects once, and then logs the fix', async () => {
     const { api, logged } = await createApi({ base: '/api' })
     const proxied = (url: string | URL, context = {}): Promise<Response> =>
       api.fetch(new Request(String(url).replace('%40', '@')), context)
@@ -330,7 +330,7 @@ describe('a server that is not node:http', () => {
   })
 })
 
-describe('the copy of a request', () => {
+describe('the request that the gateway replays through the middleware to check access', () => {
   const feedsOf = (paths: string[]): string => JSON.stringify(paths.map((path, of) => ({ of, path })))
   const post = (port: number, path: string, body: string, headers: Headers = {}): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body, headers: { ...JSON_TYPE, ...headers } })
@@ -367,7 +367,7 @@ describe('the copy of a request', () => {
     expect(runs).toBe(2)
   })
 
-  test('does not run if middleware sends it to another door in a new Request', async () => {
+  test('does not run if middleware redirects it to another door in a new Request', async () => {
     let runs = 0
     const { api } = await createApi({ base: '/api', identify: () => void runs++ })
     const app = new Hono().all('*', ({ req, env }) =>
@@ -429,7 +429,7 @@ describe('the copy of a request', () => {
     expect(await inStream(port, '/api/notes/x/read', {})).toContain('"retryAfter":42')
   })
 
-  test('cannot be made of an injected request, so each other spelling is redirected', async () => {
+  test('cannot be made for an injected request, so a non-canonical path is redirected', async () => {
     const { api } = await createApi({ base: '/api' })
     const app = hono().all('/api/*', c => api.fetch(c.req.raw, c.env))
     const fastify = Fastify().all('/api/*', (request, reply) => api.node(request.raw, reply.hijack().raw))
@@ -452,7 +452,7 @@ describe('the copy of a request', () => {
     for (const target of ['/me', '/notes/ann@x']) expect(reached(await send(port, target, {}))).toBe('ann@x')
   })
 
-  test('that waits behind its own request gives way to a redirect, and the log names isCheck', async () => {
+  test('that would wait for its original request is replaced by a redirect, and the log names isCheck', async () => {
     const { api, logged } = await createApi({ base: '/api' })
     let unlocked: Promise<unknown> = Promise.resolve()
     const server = createServer((request, response) => {
@@ -481,7 +481,7 @@ describe('the copy of a request', () => {
   })
 })
 
-test('a key in the query shows in the path that identify gets, or is redirected there if nothing can check it', async () => {
+test('an actor key in the query appears in the path that identify gets, or is redirected there if middleware cannot check it', async () => {
   const paths: string[] = []
   const { api } = await createApi({ base: '/api', identify: ({ url }) => void paths.push(new URL(url).pathname) })
   for (const key of ['a/../b', '..']) expect(await client(api).notes.at(key).ask.read()).toBe(`key ${key}`)

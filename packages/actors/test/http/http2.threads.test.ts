@@ -106,7 +106,7 @@ describe.each([
     await sleep(50)
     await expect.poll(feeds).toEqual([])
   })
-  test('leaves no half of a file as a whole one, and no error in the log', async () => {
+  test('never delivers a partial upload as complete, and logs no error', async () => {
     const { leave } = await open()
     const headers = { 'content-type': 'application/octet-stream' }
     await leave('POST', 'put', 'identified', { ...headers, 'x-slow': '1' }, 'half')

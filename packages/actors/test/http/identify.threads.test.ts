@@ -5,14 +5,14 @@ import { json, open } from './open.ts'
 let inspect: (request: Request, caller: object) => unknown
 const the = open({ identify: async (request, caller) => void (await inspect(request, caller)) })
 
-test('a copy of the second argument keeps the address', async () => {
+test("a spread copy of identify's second argument keeps the caller's address", async () => {
   let copy: object | undefined
   inspect = (_, caller) => (copy = { ...caller })
   await fetch(`${the().url}/shop/nothing`, json([]))
   expect(copy).toEqual({ address: '127.0.0.1' })
 })
 
-test('the first argument is a Request that can be copied and sent', async () => {
+test("identify's first argument is a Request that can be cloned and passed to fetch", async () => {
   const seen = Promise.withResolvers<Request>()
   inspect = request => seen.resolve(request)
   await fetch(`${the().url}/shop/nothing`, json([], { authorization: 'ann' }))
@@ -24,7 +24,7 @@ test('the first argument is a Request that can be copied and sent', async () => 
   expect(request.signal.aborted).toBe(false)
 })
 
-test('the signal of the Request is aborted when the caller hangs up', async () => {
+test("the signal of identify's Request is aborted when the caller disconnects", async () => {
   const caller = new AbortController()
   const aborted = Promise.withResolvers<boolean>()
   inspect = request => {

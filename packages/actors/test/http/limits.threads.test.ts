@@ -68,7 +68,7 @@ describe.each(['local', 'http', 'websocket'])('over %s', transport => {
     expect(long).toBe(options.limits!.body! < 20 ? 413 : 20)
   })
 
-  test('a rate below one call in two seconds allows a call', async () => {
+  test('a rate limit below one call in two seconds still allows a call', async () => {
     const lobby = await open({ limits: { rate: 0.01 } })
     expect(await lobby.ask.say('a')).toBe(1)
     if (transport !== 'local') await expect(lobby.ask.say('b')).rejects.toMatchObject({ status: 429, retryAfter: 100 })

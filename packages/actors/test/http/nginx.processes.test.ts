@@ -145,7 +145,7 @@ test('the key in a query passes the middleware of its path, and an ambiguous key
   expect(await Promise.all(old.map(statusOf))).toEqual([200, 200, 200, 200, 400])
 })
 
-test('a feed behind a second nginx, which buffers it, reports that, and a slow one does not', async ({ skip }) => {
+test('a feed reports that a second nginx buffers it, and a merely slow feed does not', async ({ skip }) => {
   skip(!hasNginx, 'nginx is not installed: apt-get install nginx-light')
   const { api: _api, upstream } = await serveNotes()
   const inner = await startNginx(upstream)

@@ -7,7 +7,7 @@ import { createSystem } from '@troupe/actors'
 import { gateway } from '@troupe/actors/http'
 import { expect, onTestFinished, test } from 'vitest'
 
-test("only a path that can be the gateway's gets the header troupe-carrier", async () => {
+test('only requests whose path may belong to the gateway get the header troupe-carrier', async () => {
   const system = await createSystem({ threads: 0 })
   onTestFinished(() => system.close())
   gateway(system, {}, { base: '/api' })

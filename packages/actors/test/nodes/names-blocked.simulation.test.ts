@@ -46,7 +46,7 @@ test.each(SEEDS)('an actor returns to another thread of a node whose main thread
   }),
 )
 
-test.each(SEEDS)('the registry moves before a blocked main thread has read that the last holder left: seed %i', seed =>
+test.each(SEEDS)('the name registry moves before a blocked main thread has learned that its last node left: seed %i', seed =>
   run(seed, async cluster => {
     const [b, d] = [cluster.system('b'), cluster.system('d')]
     const first = await b.spawn(holder, undefined, { name: 'one', on: node('c', 1) })
@@ -67,7 +67,7 @@ test.each(SEEDS)('the registry moves before a blocked main thread has read that 
   }),
 )
 
-test.each(SEEDS)('the registry moves while the target of a move is blocked: seed %i', seed =>
+test.each(SEEDS)("the name registry moves while the target of an actor's move is blocked: seed %i", seed =>
   run(seed, async cluster => {
     const [b, d] = [cluster.system('b'), cluster.system('d')]
     const ref = await d.spawn(holder, undefined, { name: 'one', on: node('d', 0) })
@@ -85,7 +85,7 @@ test.each(SEEDS)('the registry moves while the target of a move is blocked: seed
   }),
 )
 
-test('of two live actors that have had a name, the one that reports it later loses it', () =>
+test('of two live actors with the same name, the one that reports to the registry later loses the name', () =>
   simulateNodes(1, async cluster => {
     const [b, c] = [cluster.system('b'), cluster.system('c')]
     const first = await b.spawn(holder, undefined, { name: 'one' })

@@ -11,14 +11,14 @@ let system: System
 beforeAll(async () => void (system = await createTestSystem({ threads: 0, offload: { maxThreads: 1 } })))
 afterAll(() => system.close())
 
-test('listeners await runs, while further runs with listeners wait for the only thread', async () => {
+test('progress listeners can await run(), while further runs with listeners wait for the only thread', async () => {
   let steps = 0
   const listener = async (): Promise<void> => void (await system.run(twice, 1), steps++)
   await Promise.all(Array.from({ length: 5 }, () => system.run(countTo, STEPS, progress(listener))))
   expect(steps).toBe(5 * STEPS)
 })
 
-test('a listener awaits a run that has a listener itself', async () => {
+test('a progress listener can await a run() that has a listener itself', async () => {
   const inner: number[] = []
   const record = progress(({ n }: { n: number }) => inner.push(n))
   const listener = ({ n }: { n: number }): unknown => n === 0 && system.run(countTo, STEPS, record)

@@ -164,7 +164,7 @@ test('a full disk stores nothing of the batch, and the same batch works later', 
   expect(await writer.apply(batch)).toEqual([{ kind: 'committed', epoch }])
 })
 
-test('an error names its extended code', () => {
+test('a SQLite error names its extended result code', () => {
   const errors = [778, 6410, 1034, 1544, 1].map(errcode => Object.assign(new Error('failed'), { errcode }))
   expect(errors.map(reasonWithCode)).toEqual([
     'failed, SQLITE_IOERR_WRITE, code 778',
@@ -175,7 +175,7 @@ test('an error names its extended code', () => {
   ])
 })
 
-test('a damaged page rejects only the batches that need it', async () => {
+test('a damaged SQLite page fails only the batches that need it', async () => {
   const first = new SqliteStore(await openFile())
   const { location } = first.info
   const epoch = await new Writer(first).commit(a, 0, { state: '1', rows: [['long', `"${'#'.repeat(30_000)}"`]] })
@@ -199,7 +199,7 @@ test('a damaged page rejects only the batches that need it', async () => {
   expect([results, await store.peek(a)]).toMatchObject([[rejected, { kind: 'applied' }, rejected], { state: '2' }])
 })
 
-describe.skipIf(process.platform === 'win32')('while it is open', () => {
+describe.skipIf(process.platform === 'win32')('while a SQLite store is open', () => {
   function replace(path: string): void {
     copyFileSync(path, `${path}.new`)
     renameSync(`${path}.new`, path)
@@ -237,7 +237,7 @@ describe.skipIf(process.platform === 'win32')('while it is open', () => {
     await expect(store.peek(a)).rejects.toMatchObject({ code: 'store-unusable' })
   })
 
-  test('the commits in a deleted log are saved to the main file', async () => {
+  test('the commits in a deleted write-ahead log are saved to the main file', async () => {
     const [{ info }, commit] = await usedStore()
     rmSync(`${info.location}-wal`)
     await expect(commit()).rejects.toThrow('deleted')
@@ -245,7 +245,7 @@ describe.skipIf(process.platform === 'win32')('while it is open', () => {
     expect(await new SqliteStore(await openFile(`${info.location}.after`)).peek(a)).not.toBeNull()
   })
 
-  test('what other connections do is no loss, nor is the end of a link', async () => {
+  test('checkpoints and vacuums of other connections, and a deleted symlink, are not reported as data loss', async () => {
     const [{ info }, commit] = await usedStore()
     const link = newPath()
     symlinkSync(info.location, link)

@@ -229,7 +229,7 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupS
   }
   await foundGroup(ctx, kind, requested, status.asked)
 }
-/** Returns the group's status. It has no members only if every node that is up has said so. */
+/** Returns a replica group's status. It has no members only if every node that is up has confirmed that. */
 async function searchGroup(by: Pick<Context, 'lookup'>, kind: ReplicaKind, group: string): Promise<GroupStatus> {
   let status = await groupStatus(by, kind, group, true)
   if (status.members.length === 0 && status.silent.length > 0)

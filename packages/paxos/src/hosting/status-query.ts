@@ -39,7 +39,7 @@ export async function queryStatus<R extends object, T>(
   try {
     return await timed(ref, minMs)
   } catch (error) {
-    // nobody waits for this second query, which measures how slow the thread is
+    // no caller waits for this second query, which only measures how slow the thread is
     if (error instanceof Expired && !probed.has(thread)) {
       probed.add(thread)
       void Promise.allSettled([timed(unowned(ref), MAX_DEADLINE_MS)]).then(() => probed.delete(thread))

@@ -171,7 +171,7 @@ export const DEFAULTS = {
   window: 10_000,
 }
 
-/** Throws InvalidCall. */
+/** Validates the options of a `Replica`. Throws InvalidCall. */
 export function checkReplicaOptions<Command, Reply>(options: ReplicaOptions<Command, Reply>): void {
   checkOptions('Replica', options, {
     member: 'string',

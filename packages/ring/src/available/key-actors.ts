@@ -43,7 +43,10 @@ interface KeyActor {
   wasCalled: boolean
   /** The messages held for the key's next actor while this one stops. */
   held: Delivery[] | undefined
-  /** Set once `stop` is under way. `next` is that of the actor which takes over the mailbox, if this one stops itself. */
+  /**
+   * Set once `stop` is under way. If the actor stops itself, `next` is the stop of the actor that takes over its
+   * mailbox.
+   */
   stopping?: { readonly drain: boolean; next?: Promise<void> }
 }
 
@@ -69,9 +72,9 @@ export class KeyActors {
   /** The number of actors, by shard. */
   readonly #counts = new Map<number, number>()
   /** The followers from other copies, for keys that have no actor here yet. It must not start before its state is here. */
-  readonly #inherited = new Map<string, { readonly followers: readonly FollowerWire[]; readonly at: number }>()
+  readonly #inheritedFollowers = new Map<string, { readonly followers: readonly FollowerWire[]; readonly at: number }>()
   /** The actors whose keys have held messages. */
-  readonly #holding = new Set<KeyActor>()
+  readonly #actorsHoldingMessages = new Set<KeyActor>()
   #isClosed = false
 
   constructor(ctx: HostContext, scope: LastingScope, inner: AnyBehavior, settings: AvailableSettings) {
@@ -104,7 +107,7 @@ export class KeyActors {
     else this.#heldFor(actor).push(deliver)
   }
   #heldFor(actor: KeyActor): Delivery[] {
-    this.#holding.add(actor)
+    this.#actorsHoldingMessages.add(actor)
     return (actor.held ??= [])
   }
   /** Holds the mailbox of an actor that has stopped itself, ahead of a stop that is under way and of later messages. */
@@ -137,8 +140,8 @@ export class KeyActors {
     const servesSince = { at: clock(ctx), event: 0 }
     const actor: KeyActor = { ref, usedAt: clock(ctx), servesSince, wasCalled: true, held: undefined }
     this.#actors.set(key, actor)
-    const inherited = this.#inherited.get(key)
-    if (this.#inherited.delete(key)) this.inheritFollowers(key, inherited!.followers)
+    const inherited = this.#inheritedFollowers.get(key)
+    if (this.#inheritedFollowers.delete(key)) this.inheritFollowers(key, inherited!.followers)
     keyGate(ctx, this.#settings.group).release(key) // a merge may start the actor, and later messages must not overtake
     this.#count(key, 1)
     ctx.watch(ref, 'ended', key, ref.id)
@@ -148,7 +151,7 @@ export class KeyActors {
     const actor = this.#actors.get(key)
     if (actor?.ref.id !== id) return
     this.#actors.delete(key)
-    this.#holding.delete(actor)
+    this.#actorsHoldingMessages.delete(actor)
     this.#count(key, -1)
     if (actor.held === undefined) return
     try {
@@ -183,10 +186,10 @@ export class KeyActors {
     }
   }
   get holdsMessages(): boolean {
-    return this.#holding.size > 0
+    return this.#actorsHoldingMessages.size > 0
   }
   get heldCount(): number {
-    return this.#holding.values().reduce((sum, { held }) => sum + held!.length, 0)
+    return this.#actorsHoldingMessages.values().reduce((sum, { held }) => sum + held!.length, 0)
   }
   /** Notifies the followers of these keys, or of all, that another replica may have changed their states. */
   refresh(keys: Iterable<string> = this.#actors.keys()): void {
@@ -220,7 +223,7 @@ export class KeyActors {
       const { at, event } = actor.servesSince
       admitFollowers(this.#scope, actor.ref, followers, now - at < REPLAY_AGE_MS ? event : undefined)
     } else
-      this.#inherited.set(key, { followers: [...(this.#inherited.get(key)?.followers ?? []), ...followers], at: now })
+      this.#inheritedFollowers.set(key, { followers: [...(this.#inheritedFollowers.get(key)?.followers ?? []), ...followers], at: now })
   }
   /** Sends the pages and programs that follow the keys of these shards to the nodes that serve them now. */
   releaseListeners(hasHandedOver: (shard: number) => boolean): void {
@@ -283,7 +286,7 @@ export class KeyActors {
   endIdle(isServedElsewhere: (shard: number) => boolean): void {
     const { idle, shards } = this.#settings
     const now = clock(this.#scope)
-    for (const [key, { at }] of this.#inherited) if (now - at > INHERITED_TIMEOUT_MS) this.#inherited.delete(key)
+    for (const [key, { at }] of this.#inheritedFollowers) if (now - at > INHERITED_TIMEOUT_MS) this.#inheritedFollowers.delete(key)
     if (idle === Infinity) return
     for (const [key, actor] of this.#actors) {
       setServedElsewhere(this.#scope, actor.ref, isServedElsewhere(slotOf(key, shards)))

@@ -163,7 +163,7 @@ export class Router {
   }
   /** Tells the nodes that serve this node's keys, or are about to, who follows them. */
   shareFollowers(): void {
-    const hosts = this.#heirs()
+    const hosts = this.#takeoverHosts()
     if (hosts.size === 0) return
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#preferred(shard))
     for (const [heir, key, followers] of this.#actors.followersToShare(heirOf, shard => this.#soleServer.has(shard)))
@@ -180,7 +180,7 @@ export class Router {
   }
   /** Passes the timers that calls have set to the nodes that serve their keys now. */
   handOverTimers(): void {
-    const [hosts, { shards }] = [this.#heirs(), this.#host.settings]
+    const [hosts, { shards }] = [this.#takeoverHosts(), this.#host.settings]
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#routes.get(shard)!)
     const displaced = new Set(this.#displacedShards().filter(shard => heirOf(shard) !== undefined))
     if (displaced.size === 0) return
@@ -188,7 +188,7 @@ export class Router {
       heirOf(slotOf(key, shards))!.tell.run(MAX_HOPS, key, TIMERS, timers)
   }
   /** The hosts of the other nodes that take followers and timers, by node. */
-  #heirs(): Map<string, Ref<RoutedCalls> | undefined> {
+  #takeoverHosts(): Map<string, Ref<RoutedCalls> | undefined> {
     const able = sites(this.#scope).filter(({ self, release }) => !self && supports(release, 'keyHandover'))
     return new Map(able.map(({ name }) => [name, this.#host.hostAt(name)]))
   }

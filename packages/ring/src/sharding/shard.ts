@@ -477,7 +477,7 @@ function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: strin
   live.delete(key)
   ctx.state.save?.(key)
   if (settings.isSingleton && persistentName(inner) !== undefined) ctx.state.sweepTimer ??= startSweeps(ctx, settings)
-  // What is released last comes first.
+  // Messages that are released last are handled first, so those that the actor has returned precede newer ones.
   for (const name of [key, returnedOf(key)]) keyGate(ctx, settings.group).release(name)
 }
 /** Starts a key's actor. Returns undefined if this node has left the cluster. */

@@ -19,7 +19,7 @@ export interface SingletonStart {
   isPublished?: true
   /** True while another process on the store may run the singleton, so that messages must not start it. */
   lacksLock?: boolean
-  /** For how many checks in a row messages have waited for the lock. */
+  /** For how many checks in a row messages have waited for the singleton's lock. */
   blockedChecks?: number
 }
 

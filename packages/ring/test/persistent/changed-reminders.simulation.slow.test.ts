@@ -144,7 +144,7 @@ describe('a deployment changes the rule', () => {
   )
 })
 
-describe('started sets a reminder again', () => {
+describe('when the started hook sets an existing reminder again', () => {
   test('one that is due runs with its own arguments, and the new one follows', () =>
     Subscription.test(async key => {
       await key.wakeWith(ctx => remind(ctx, 'bill', { at: ctx.now() + DAY }, ` #${++ctx.state.count}`))
@@ -161,14 +161,14 @@ describe('started sets a reminder again', () => {
       expect(key.attempts).toBe(1)
     }))
 
-  test('one with `at` that is not due is put off', () =>
+  test('a reminder with `at` that is not due is postponed', () =>
     Subscription.test(async key => {
       await key.wakeWith(ctx => remind(ctx, 'bill', { at: ctx.now() + DAY }, ''))
       await key.billsUntil('01-10 12')
       expect(await key.billsUntil('01-12 00')).toBe('01-11 12')
     }))
 
-  test('one with `in` is not put off by a wake, and its own wake sets no next one', () =>
+  test('a reminder with `in` is not postponed by an activation, and not set anew by the activation that it causes', () =>
     Subscription.test(async key => {
       await key.wakeWith({ in: DAY })
       await key.billsUntil('01-10 12')

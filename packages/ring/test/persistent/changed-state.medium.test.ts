@@ -235,7 +235,7 @@ describe('schema', () => {
     [true, false],
     [false, true],
     [true, true],
-  ])('fails the turn that breaks it; wrapped: %s, asynchronous: %s', ([isWrapped, isAsync]) => {
+  ])('fails a turn whose state violates it; wrapped: %s, asynchronous: %s', ([isWrapped, isAsync]) => {
     const orders = isAsync ? z.number().refine(async count => Number.isInteger(count)) : z.int()
     const bare = release({ orders: 0 }, { schema: z.object({ orders }) })
     const code = isWrapped ? (counted(bare) as never) : bare

@@ -150,7 +150,7 @@ test.for([1, 2, 3])('parked messages move with their shard, in order; seed %i', 
   ),
 )
 
-test('tells beyond the limit of parked ones wait, whether or not their sender awaits ready()', () =>
+test('tells beyond the limit of messages held for waking keys wait, whether or not their sender awaits ready()', () =>
   run(
     script({ collect, take: ctx => void ctx.state.count++ }),
     async ({ sim, group, a }) => {
@@ -209,7 +209,7 @@ describe('while the store is slow, and the heap has little room for parked messa
   })
 })
 
-test('a close with drain: false reports the tells that are still parked', () => {
+test('a close with drain: false reports the tells that are still held for waking keys', () => {
   let handled = 0
   return run(
     script({ collect, take: () => void handled++ }),

@@ -74,7 +74,7 @@ describe.for([plain, withSnapshot])('a $name state', kind => {
     ['ctx.state', 'another turn'],
     ['a variable', 'no turn'],
     ...(kind === plain ? [['a variable', 'another turn']] : []),
-  ])('stores no late change through %s while %s is open, and reports it', ([path, open]) =>
+  ])('stores no change that an ended turn makes through %s while %s is open, and reports it', ([path, open]) =>
     simulate(1, async sim => {
       let reports = 0
       const report = (): void => void reports++
@@ -104,7 +104,7 @@ describe.for([plain, withSnapshot])('a $name state', kind => {
   )
 })
 
-test('a turn can change each part of a state without bytes and instances, and leaves the copies of earlier turns alone', () =>
+test('a turn can change any part of a frozen persistent state of plain data, without affecting copies from earlier turns', () =>
   simulate(1, async sim => {
     const ref = (await sim.on('fault', () => {}).spawn(sharded(persistent(plain)))).at('a')
     const { bytes: _, money: __, ...changes } = CHANGES
@@ -125,7 +125,7 @@ test('a turn can change each part of a state without bytes and instances, and le
     await expect(ref.ask.read()).rejects.toThrow("the readonly handler 'read'")
   }))
 
-test('late code cannot assign the state or set a reminder in the turn of another call', () =>
+test('code of an ended turn cannot assign the state or set a reminder during the turn of another call', () =>
   simulate(1, async sim => {
     const ref = (await sim.spawn(sharded(persistent(plain)))).at('a')
     const errors: string[] = []

@@ -8,7 +8,7 @@ import { type AnyKey, type Ctx, run, script } from './script.ts'
 const numbers = Array.from({ length: 20 }, (_, n) => n)
 const flooding = script({ flood: ctx => numbers.forEach(n => (ctx.self as AnyKey).tell.note(n)) })
 
-test('a tell whose state the store rejects fails alone, and all keep their order', () =>
+test('a tell whose resulting state the store rejects fails alone, and all tells keep their order', () =>
   run(flooding, async ({ sim, a }) => {
     const accept = rejectCommits(({ state }) => state?.includes('13') === true)
     sim.store.delay = 5

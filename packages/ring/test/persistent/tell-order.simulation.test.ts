@@ -50,7 +50,7 @@ test('a backlog of several pages waits behind a failing tell, across sleeps and 
   }))
 
 test.each(['awake', 'asleep'])(
-  'the discard of a failing tell lets the later ones follow at once, for a key that is %s',
+  'discarding a failing stored tell lets the later tells run at once, for a key that is %s',
   how =>
     run(behavior, async world => {
       fails = (_, n) => n === 0
@@ -66,7 +66,7 @@ test.each(['awake', 'asleep'])(
 test.each([
   ['its sender tells again', [3], SECOND],
   ['ten minutes have passed', [], 10 * MINUTE],
-])('tells behind one that SQL has deleted follow when %s', (_, more, ms) =>
+])('stored tells behind one that was deleted by SQL run when %s', (_, more, ms) =>
   run(behavior, async world => {
     fails = (_sender, n) => n === 0
     await send(world, 'a', range(3))
@@ -78,7 +78,7 @@ test.each([
   }),
 )
 
-test.each(range(4, 1))('seed %i: random failures, stops and crashes reorder no sender', seed =>
+test.each(range(4, 1))("seed %i: each sender's stored tells keep their order through random failures, stops and crashes", seed =>
   run(behavior, async world => {
     let state = seed
     const below = (limit: number): number =>

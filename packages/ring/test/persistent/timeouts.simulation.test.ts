@@ -32,7 +32,7 @@ const limited = { deadline: 1_000 }
 const options = { hang: limited, setAndHang: limited, hangInRead: { ...limited, readonly: true } }
 const key = script(handlers, { options })
 
-describe.each(['hang', 'hangInRead'])('after a timeout of %s', hang => {
+describe.each(['hang', 'hangInRead'])("after a persistent actor's timeout of %s", hang => {
   test('the timers of earlier calls run once without a further call, and their refs send', () =>
     run(key, async ({ sim, a }) => {
       const witness = await sim.spawn(witnessOf(heard))
@@ -80,7 +80,7 @@ describe.each(['hang', 'hangInRead'])('after a timeout of %s', hang => {
     }))
 })
 
-test('what the expired turn has set, cancelled and changed is taken back', () =>
+test('a turn that times out is rolled back, with the timers that it has set or cancelled', () =>
   run(key, async ({ sim, a }) => {
     const source = (await sim.spawn(publisher)) as unknown as AnyKey
     await a.ask.after(3_000, 'note', 'earlier')
@@ -90,7 +90,7 @@ test('what the expired turn has set, cancelled and changed is taken back', () =>
     expect(await a.ask.state()).toMatchObject({ count: 0, log: ['earlier'] })
   }))
 
-test('an expired handler can send nothing while the next actor runs its timers', () => {
+test("a handler that has timed out can send nothing, while the key's next activation runs the earlier timers", () => {
   async function late(_ctx: Ctx, witness: AnyKey): Promise<void> {
     await select({ late: after(2_000) })
     witness.tell.hear('late')
@@ -104,7 +104,7 @@ test('an expired handler can send nothing while the next actor runs its timers',
   })
 })
 
-test('started doubles neither its own timer nor one that it sets again from the state', () => {
+test('after a timeout, the started hook duplicates neither its own timer nor one that it sets again from the state', () => {
   function started(ctx: Ctx): void {
     ctx.after(4_000, 'add', 1)
     if (typeof ctx.state.held === 'number') ctx.after(ctx.state.held - ctx.now(), 'note', 'due')
@@ -149,7 +149,7 @@ describe.each([0, 1])('a timeout ends no work of earlier calls, with children on
       await expect(child.ask.add()).rejects.toMatchObject({ code: 'stopped' })
     }),
   )
-  test('a child of started handles its messages before the hook replaces it', () => {
+  test("a child that the started hook has spawned handles its messages before the hook's next run replaces it", () => {
     function started(ctx: Ctx): void {
       if (ctx.state.count++ > 0) return
       const child = hire(ctx)

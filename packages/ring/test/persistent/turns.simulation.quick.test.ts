@@ -269,7 +269,7 @@ describe('rows', () => {
     { options: { list: { readonly: true }, write: { readonly: true } } },
   )
 
-  test('a turn that changes one and does not set it fails', () =>
+  test('a turn that changes a row without calling set fails', () =>
     run(
       script({
         put: ctx => rows(ctx, 'seats').set(1, { owners: [] }),

@@ -81,7 +81,7 @@ class AskHooks {
   /** The ask's number while it listens for a reply that arrives after the deadline, abort or loss; otherwise -1. */
   lateNumber = -1
   reportsLateReply = false
-  /** While a cancellation is under way: the reply that has crossed it, if any. */
+  /** Holds a reply that arrives while the ask is being cancelled. */
   crossedReplies: unknown[] | undefined = undefined
   /** The threads that have had the ask for a cancellable handler (core/turns/cancellation/cancellations.ts). */
   followers = NO_THREADS

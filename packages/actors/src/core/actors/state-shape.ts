@@ -13,7 +13,7 @@ import type { ActorRef, AskLimits } from './ref.ts'
 import { StateSurvey } from './state-survey.ts'
 import { ValueHasher } from './value-hash.ts'
 
-/** What a state has that a message would lose. It is sent and stored, so its names are fixed. */
+/** The features of an actor's state that copying it as a message would lose. Sent and stored: the names are fixed. */
 export interface StateShape {
   /** The objects that have no prototype. */
   readonly bare?: readonly object[]
@@ -49,21 +49,21 @@ export function getterPathsOf(survey: StateSurvey, fresh: unknown): FieldPath[] 
     if (path === undefined) throw refusal('a getter inside an array, a Map or a Set')
     const getter = getterAt(fresh, path)
     if (getter === undefined) throw refusal('a getter or setter that state() does not define')
-    if (!readsThis(holder, name)) throw refusal("a getter that does not read the state through 'this'")
-    if (!readsTheSame(holder, name, getter))
+    if (!getterReadsThis(holder, name)) throw refusal("a getter that does not read the state through 'this'")
+    if (!getterReturnsTheSame(holder, name, getter))
       throw refusal("a getter that reads a variable of state() instead of 'this'")
     return path
   })
 }
 /** A getter that ignores `this` reads variables of one call of `state()`, and those of the next call hold other data. */
-function readsThis(holder: object, name: string): boolean {
+function getterReadsThis(holder: object, name: string): boolean {
   let isRead = false
   const noteAnyTrap = new Proxy({}, { get: () => void (isRead = true) })
   Reflect.get(holder, name, new Proxy(holder, noteAnyTrap))
   return isRead
 }
 /** True if the getter of a new state returns for `holder` what its own does. One that reads a clock cannot be compared. */
-function readsTheSame(holder: object, name: string, fresh: PropertyDescriptor): boolean {
+function getterReturnsTheSame(holder: object, name: string, fresh: PropertyDescriptor): boolean {
   const hashOf = (value: unknown): number => new ValueHasher(undefined).hash(value)
   const own = hashOf(Reflect.get(holder, name))
   return own === hashOf(fresh.get!.call(holder)) || own !== hashOf(Reflect.get(holder, name))
@@ -83,7 +83,7 @@ export function withShape(shape: StateShape | undefined, build: () => unknown, n
   if (shape?.getters === undefined) return state
   const fresh = newState()
   for (const path of shape.getters) {
-    // After an upgrade, either may be gone.
+    // After an upgrade, the getter or the object that holds it may no longer exist.
     const [holder, getter] = [valueAt(state, path.slice(0, -1)), getterAt(fresh, path)]
     if (isRecord(holder) && getter !== undefined) Reflect.defineProperty(holder, path.at(-1)!, getter)
   }

@@ -41,7 +41,7 @@ export class StateSurvey {
   readonly refs: ActorRef[] = []
   /** Each further place of an object that has been found before. */
   readonly repeats: [object: object, holder: object][] = []
-  /** By object: the object in which it was found first. */
+  /** Maps each object of the state to the parent object in which it was found first. */
   readonly #holders = new Map<object, object | undefined>()
 
   /** Throws NotSendable for a hidden property, which no copy can keep. */

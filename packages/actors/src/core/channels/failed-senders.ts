@@ -91,17 +91,17 @@ export function failSenders(channels: GivenChannels, cell: Cell | undefined, err
 
 /** Call this at the first send through an end, and at each while the channel has a failure. Returns true, for the end's flag. */
 export function noteSend(chan: Chan, owner: Cell | undefined): true {
-  if (owner === undefined || !decideRole(chan, owner, 'sender')) chan.hasOtherSender = true
+  if (owner === undefined || !decideChannelRole(chan, owner, 'sender')) chan.hasOtherSender = true
   if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') report(chan, 'sent')
   return true
 }
 /** Call this at the first receive through a whole `Channel`. Returns true, for the end's flag. */
 export function noteReceive(chan: Chan, owner: Cell | undefined): true {
-  if (owner !== undefined && decideRole(chan, owner, 'reader')) report(chan, 'ended')
+  if (owner !== undefined && decideChannelRole(chan, owner, 'reader')) report(chan, 'ended')
   return true
 }
 /** Returns false if `owner` is no goroutine that was given the channel. */
-function decideRole({ givenSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
+function decideChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
   const given = givenSenders?.get(owner)
   if (given === undefined) return false
   const supervised = owner.extra!.run!.supervised
@@ -132,14 +132,14 @@ function sendersOf(chan: Chan | undefined): Senders {
 async function askForSenders({ core, chan }: Home, thread: number): Promise<Senders> {
   if (thread === core.platform.thread) return sendersOf(chan)
   if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return MAY_HAVE_SENDER
-  // If the thread is lost, the home asks the others again.
+  // If the asked thread is lost, assume that it has a sender: the channel's home then asks the other threads again.
   return (await core.calls.ask(thread, 'channelSenders', keyToWire(chan.key!)).catch(() => MAY_HAVE_SENDER)) as Senders
 }
 
 /** The homes that are asking, with whether anything has changed since they began. */
 const checks = new WeakMap<Home, { isStale: boolean }>()
 
-/** Makes a failure final if no sender is left. Call this whenever a sender, or a peer, has come or gone. */
+/** Fails a channel for good if a sender has thrown and none is left. Call it whenever the senders or peers change. */
 export async function checkSenders(home: Home): Promise<void> {
   const running = checks.get(home)
   if (running !== undefined) return void (running.isStale = true)

@@ -72,7 +72,9 @@ export class Home {
   /** How many values at the front of the buffer have returned since the latest pause began. */
   #returned = 0
   #hasEndedReceiver = false
-  /** While this is positive, the end waits, since a value that was sent to another thread may yet come back. */
+  /**
+   * Pending confirmations of values sent to other threads. The channel does not end meanwhile, as one may come back.
+   */
   #confirmations = 0
   #isRetryScheduled = false
   /** How often in a row this channel has retried to complete waiting selects that another channel had locked. */
@@ -95,7 +97,7 @@ export class Home {
 
   // ── non-blocking operations ─────────────────────────────────────────────────────────────────────────────────
 
-  /** Which operations would not have to wait, as the flags of way.ts. Credit counts as room: it can be revoked. */
+  /** Flags (way.ts) for the channel operations that would not block. Revocable credit counts as free capacity. */
   get readiness(): number {
     const { state, buffer, chan } = this
     if (chan.way.kind === 'ring') return chan.way.readiness

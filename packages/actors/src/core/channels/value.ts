@@ -14,7 +14,7 @@ import { MovedBytes, refusingMoved } from '../values/transfer.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 import { free } from '../buffers.ts'
 
-/** What values need of their thread. */
+/** The parts of a thread that encoding and decoding channel values use. */
 export interface ValueThread extends MessagingThread {
   /** `kinds` is the number of class instances in the last copied value, including refs and channel ends. */
   readonly copied: MessagingThread['copied'] & { readonly kinds: number }

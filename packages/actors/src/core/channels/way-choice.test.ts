@@ -19,13 +19,13 @@ const TABLE: Record<HomeReason, [fromRing: string, fromRingWithBacklog: string, 
 }
 
 test.each(Object.keys(TABLE) as HomeReason[])(
-  "the reason '%s' puts a channel's buffer where the table says",
+  "the reason '%s' decides, with the backlog's size, whether a channel's buffer leaves its shared-memory ring",
   reason => {
     const fromRing = [1_024, 1_025].map(backlog => chooseWay('ring', [reason], backlog))
     expect([...fromRing, chooseWay('home', [false, reason], 0)]).toEqual(TABLE[reason])
   },
 )
 
-test("a channel's buffer belongs in a ring if no reason applies", () => {
+test("a channel's buffer is a shared-memory ring unless a reason rules that out", () => {
   expect([chooseWay('ring', [], 0), chooseWay('home', [false, false], 1e6)]).toEqual(['ring', 'ring'])
 })

@@ -20,7 +20,7 @@ import { CLOSE_GRACE_MS } from './shutdown.ts'
 import type { ClosingThread } from './thread.ts'
 import { roleOf } from '../supervision/work-rules.ts'
 
-/** What an overdue turn gets after the hooks, as one of those may have ended its wait. */
+/** How long a shutdown waits for an overdue turn after the `stopping` hooks, as a hook may have unblocked it. */
 const LAST_CHANCE_MS = 500
 const NODE_POLL_MS = 100
 
@@ -34,13 +34,13 @@ function isIdle(cell: Cell): boolean {
 export class AcceptedMessages {
   readonly #core: ClosingThread
   /** The actors that have not handled their earlier messages yet, or have stopped before that. */
-  readonly #owing = new Set<Cell>()
+  readonly #actorsWithBacklog = new Set<Cell>()
   /** The actors that `handle` has left in the turn of an earlier tell. */
-  readonly #inTells = new Set<Cell>()
+  readonly #actorsHandlingTells = new Set<Cell>()
   /** Set when a key's actor gives its messages back to its router. */
   hasReturned = false
   /** When a step has first found each of these turns open. */
-  readonly #openSince = new Map<Turn, number>()
+  readonly #turnOpenSince = new Map<Turn, number>()
   readonly #silentThreads = new Set<number>()
 
   constructor(core: ClosingThread) {
@@ -71,21 +71,21 @@ export class AcceptedMessages {
    */
   async handle(): Promise<number> {
     const cells = await this.#handle([...this.#core.directory].filter(cell => !isRouter(cell)))
-    for (const cell of cells) if (cell.extra!.owed!.hasOpenTell) this.#inTells.add(cell)
+    for (const cell of cells) if (cell.extra!.owed!.hasOpenTell) this.#actorsHandlingTells.add(cell)
     const areElsewhere = this.hasReturned || cells.some(({ status }) => status === 'moved')
     this.hasReturned = false
     return areElsewhere ? 1 + countWaiting([...this.#core.directory].filter(hasUsersMessages)) : 0
   }
   /** Waits for the turns of earlier tells that `handle` has left open. */
   async finishTells(): Promise<void> {
-    await Promise.all(Array.from(this.#inTells, cell => OwedMessages.of(cell).tellsEnded()))
+    await Promise.all(Array.from(this.#actorsHandlingTells, cell => OwedMessages.of(cell).tellsEnded()))
   }
   async #handle(cells: readonly Cell[]): Promise<Cell[]> {
-    const busy = this.#busyOf(cells)
+    const busy = this.#busyActorsOf(cells)
     const handle = async (cell: Cell): Promise<void> => {
-      this.#owing.add(cell)
+      this.#actorsWithBacklog.add(cell)
       await OwedMessages.of(cell).handled()
-      if (this.#core.phase.isStopping || this.#core.phase.isRetired || !this.#owing.delete(cell)) return
+      if (this.#core.phase.isStopping || this.#core.phase.isRetired || !this.#actorsWithBacklog.delete(cell)) return
       this.#core.closeStages.onOwedMessageTaken()
     }
     await Promise.all(busy.map(handle))
@@ -94,10 +94,10 @@ export class AcceptedMessages {
   /** Waits until each actor has had nothing to do. Resolves with their `countTurns`. */
   async settle(all: Iterable<Cell> = this.#core.directory): Promise<number> {
     const { phase, nodes } = this.#core
-    // Until a leaving node retires, the others keep its pinned actors and its proxies busy.
+    // Until a leaving node retires, other nodes keep its pinned actors and proxies busy, so those are not awaited.
     const serves = phase.isLeaving && nodes.hosting.some(({ state }) => state === 'up')
     const cells = [...all].filter(cell => hasUsersMessages(cell) && !(serves && roleOf(cell) !== 'actor'))
-    await Promise.all(this.#busyOf(cells).map(cell => OwedMessages.of(cell).idle()))
+    await Promise.all(this.#busyActorsOf(cells).map(cell => OwedMessages.of(cell).idle()))
     return countTurns(cells)
   }
   /** Like `settle`, but without the actors that have nothing to do apart from a pipe. It has not kept the process alive. */
@@ -106,11 +106,11 @@ export class AcceptedMessages {
       Boolean(cell.extra?.pipes?.size) && countWaiting([cell]) + openTurns(cell).length === 0
     return this.settle([...this.#core.directory].filter(cell => !hasOnlyPipes(cell)))
   }
-  #busyOf(cells: readonly Cell[]): Cell[] {
+  #busyActorsOf(cells: readonly Cell[]): Cell[] {
     const busy = cells.filter(isBusy)
-    for (const turn of this.#openSince.keys()) if (turn.ended) this.#openSince.delete(turn)
+    for (const turn of this.#turnOpenSince.keys()) if (turn.ended) this.#turnOpenSince.delete(turn)
     for (const turn of busy.flatMap(openTurns))
-      if (!this.#openSince.has(turn)) this.#openSince.set(turn, this.#core.platform.now())
+      if (!this.#turnOpenSince.has(turn)) this.#turnOpenSince.set(turn, this.#core.platform.now())
     return busy
   }
 
@@ -131,7 +131,7 @@ export class AcceptedMessages {
   /** Soon ends the turns of these actors that have had their grace period. */
   endOverdueTurns(isDue: (cell: Cell) => boolean = () => true): void {
     const dueSince = this.#core.platform.now() - CLOSE_GRACE_MS + LAST_CHANCE_MS
-    const turns = [...this.#openSince].filter(([turn, since]) => since <= dueSince && !turn.ended && isDue(turn.cell))
+    const turns = [...this.#turnOpenSince].filter(([turn, since]) => since <= dueSince && !turn.ended && isDue(turn.cell))
     if (turns.length === 0) return
     this.#core.later(LAST_CHANCE_MS, () => {
       for (const [{ cell, ended }] of turns)
@@ -141,8 +141,8 @@ export class AcceptedMessages {
 
   /** Returns the actors that have left earlier messages, each with their number, and forgets them. */
   takeUnhandled(): [Cell, number][] {
-    const left = Array.from(this.#owing, (cell): [Cell, number] => [cell, cell.extra!.owed!.unhandled])
-    this.#owing.clear()
+    const left = Array.from(this.#actorsWithBacklog, (cell): [Cell, number] => [cell, cell.extra!.owed!.unhandled])
+    this.#actorsWithBacklog.clear()
     return left.filter(([, count]) => count > 0)
   }
 }

@@ -34,12 +34,12 @@ const SYSTEM_ENDS = 'its system shuts down'
 const JOB_WAS_CUT =
   'did not end in time for the shutdown, and was cut; pass its ctx.signal to the wait between two jobs, or raise the deadline'
 
-/** Until when the stage `jobs` waits, by `platform.now()`. */
+/** The deadlines, by `platform.now()`, of the shutdown stage `jobs`, which waits for goroutines. */
 export interface JobLimits {
   readonly until: number
-  /** For the goroutines whose actors have moved, as those were asked earlier. */
+  /** The deadline for goroutines whose actors have moved, as those were asked to end earlier. */
   readonly movedUntil?: number
-  /** For the services that have never taken their signal, and so may not hear the request. */
+  /** The deadline for services that have never read `ctx.signal`, and so may not notice the request to end. */
   readonly signallessUntil?: number
   /** True if recalled services must end too. */
   readonly isLast?: boolean
@@ -210,7 +210,7 @@ export class CloseStages {
       case 'deliver':
         return this.accepted.deliver(request.withinMs)
       case 'dropped':
-        return this.#leftovers()
+        return this.#unfinishedWork()
       case 'steps':
         return this.#finishSteps(request.withinMs)
       case 'services':
@@ -255,7 +255,7 @@ export class CloseStages {
     return mark
   }
 
-  #leftovers(): Leftovers {
+  #unfinishedWork(): Leftovers {
     const unhandled = this.accepted.takeUnhandled()
     const { dropped } = this
     return [dropped.take(), unhandled.map(([cell, count]) => [describe(cell, 'unhandled'), count]), dropped.hasCutTell]

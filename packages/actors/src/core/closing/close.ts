@@ -35,7 +35,9 @@ export interface Ending {
   /** Called when all actors have stopped, before the resources close. */
   readonly onActorsStopped?: (() => void) | undefined
   readonly deadline: Deadline
-  /** What becomes of the messages that wait. Only `handle` makes it an error if an earlier one is left. */
+  /**
+   * What a close does with waiting messages. Only with `handle` is it an error if one from before the close is left.
+   */
   readonly messages: 'handle' | 'drop and log' | 'drop'
   /** True if supervised goroutines may finish their current jobs before any actor stops. */
   readonly finishesJobs: boolean
@@ -69,7 +71,7 @@ const MAX_HOPS = 4
 /** Messages that move, or pass to a key's next actor, are followed until this many rounds have not made them fewer. */
 const MAX_VAIN_ROUNDS = 4
 const MAX_SETTLE_PAUSE_MS = 8
-/** What a plain close gives a service that has never taken its signal. */
+/** How long a plain close waits for a service goroutine that has never read `ctx.signal`. */
 const SIGNALLESS_SERVICE_MS = 1_000
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
@@ -142,7 +144,7 @@ export class Close {
   #isUnsettled = false
   /** True if `finishWork` has found no message, turn, goroutine or hook on any thread. */
   wasIdle = false
-  /** For each thread that has finished the last stage: what is left to do there. */
+  /** For each thread that has finished the last stage of the close: the work that is left there. */
   readonly #finished = new Map<number, Finished>()
 
   constructor(core: ClosingThread, ending: Ending) {
@@ -173,7 +175,7 @@ export class Close {
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
     if (this.#seemsIdle && (this.wasIdle = await this.#confirmIdle())) return
-    const hasStalled = await this.#handleEarlier({ isLate, blockedMs })
+    const hasStalled = await this.#handleEarlierMessages({ isLate, blockedMs })
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
     // The turn of an earlier tell gets as long as a job. Its last seconds are those of the caused messages.
@@ -182,13 +184,13 @@ export class Close {
     await Promise.all([this.finishJobs(jobs), tellsEnded, other])
     const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)
     const caused = { isLate: () => platform.now() >= causedUntil, blockedMs }
-    do if (!hasStalled) await this.#handleCaused(caused)
+    do if (!hasStalled) await this.#handleCausedMessages(caused)
     while ((await this.finishJobs(jobs)) && !caused.isLate())
     this.#isUnsettled = hasStalled || caused.isLate()
     const withinMs = Math.min(STALL_TIMEOUT_MS, until - platform.now())
     await this.#step({ stage: 'deliver', withinMs }, { isLate: () => platform.now() >= until, blockedMs })
     for (const thread of this.threads.filter(thread => this.#areSilent([thread], blockedMs)))
-      this.#warnOfBlocked(thread)
+      this.#warnOfBlockedThread(thread)
     this.#stalledMs = Math.max(0, ...this.#silentMs.values())
   }
   /** True if this thread is idle. A node never counts as idle, as other nodes may send more. */
@@ -211,7 +213,7 @@ export class Close {
     return this.#ending.threads().every(thread => threads.includes(thread))
   }
   /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */
-  async #handleEarlier(limits: MessageLimits): Promise<boolean> {
+  async #handleEarlierMessages(limits: MessageLimits): Promise<boolean> {
     for (let rounds = 0, fewest = Infinity; rounds < MAX_VAIN_ROUNDS; rounds++) {
       for (let hops = 0, before = NaN, turns = 0; hops < MAX_HOPS && turns !== before; hops++) {
         before = turns
@@ -224,7 +226,7 @@ export class Close {
     return limits.isLate()
   }
   /** A message may reach an actor that a step has left behind, so only a step without any turn shows that none is left. */
-  async #handleCaused(limits: MessageLimits): Promise<void> {
+  async #handleCausedMessages(limits: MessageLimits): Promise<void> {
     for (let steps = 0, before = NaN; !limits.isLate(); steps++) {
       const turns = await this.#messageStep(this.#ending.isIdleExit ? 'settleForExit' : 'settle', limits)
       if (turns === before) return
@@ -251,7 +253,7 @@ export class Close {
     const threads = this.threads.filter(thread => !blocked.includes(thread))
     return this.#ask(threads, request, (_, waiting) => isLate() || this.#areSilent(waiting, blockedMs))
   }
-  #warnOfBlocked(thread: number): void {
+  #warnOfBlockedThread(thread: number): void {
     const text = `thread ${thread} is blocked, so the shutdown goes on without the messages that may wait there`
     if (!this.#core.peers.hasLost(thread))
       this.#core.emit('log', { actor: 'shutdown', level: 'warn', text, data: undefined })

@@ -32,7 +32,7 @@ export interface StageTimes {
     /** When it gives up on the close, if a function `after` must still run. */
     readonly closeLimitMs: number
   }
-  /** What the messages from before the shutdown get. Infinity unless the deadline is firm. */
+  /** The time for handling the messages from before the shutdown. Infinity unless the deadline is firm. */
   readonly messagesMs: number
   /** How long those wait for a thread that does not answer, and for a node to confirm that it has sent its own. */
   readonly blockedMs: number

@@ -27,7 +27,7 @@ interface Dismissal {
   readonly kind: string
   readonly test: CallerTest
   readonly at: number
-  /** By node id, once the exchange has ended: whether the node has confirmed. */
+  /** For each node id whose exchange has ended: whether the node has confirmed the dismissal. */
   readonly outcomes: Map<string, boolean>
   readonly resolve: () => void
 }
@@ -42,7 +42,7 @@ const takesDismissals = ({ release }: NodeInfo): boolean => supports(release, 'd
 export class ClusterDismissals {
   readonly gateways = new Set<DismissingGateway>()
   readonly #core: ClusterThread
-  readonly #recent = new Set<Dismissal>()
+  readonly #recentDismissals = new Set<Dismissal>()
   /** The ids of the nodes with which an exchange runs. */
   readonly #busy = new Set<string>()
 
@@ -62,7 +62,7 @@ export class ClusterDismissals {
         done(core.nodes.others.filter(({ id }) => outcomes.get(id) !== true).map(({ id }) => nameOf(id)))
       }
       const cancel = core.later(CONFIRM_TIMEOUT_MS, resolve)
-      this.#recent.add({ kind, test, at: core.platform.now(), outcomes, resolve })
+      this.#recentDismissals.add({ kind, test, at: core.platform.now(), outcomes, resolve })
       // A node's release is unknown until a link to it exists, which any notice opens.
       for (const { id, release } of core.nodes.others)
         if (release === 0) core.calls.send(core.threadIds.number(`${id}/0`), 'goneBefore', [[], [], []])
@@ -71,18 +71,18 @@ export class ClusterDismissals {
   }
   /** Goes on with the recent dismissals. Call it when the nodes have changed. */
   update(): void {
-    if (this.#recent.size === 0) return
+    if (this.#recentDismissals.size === 0) return
     const nodes = this.#core.nodes.others.filter(node => node.release === 0 || takesDismissals(node))
     const oldest = this.#core.platform.now() - KEEP_MS
-    for (const dismissal of this.#recent) {
+    for (const dismissal of this.#recentDismissals) {
       const open = nodes.filter(({ id }) => !dismissal.outcomes.has(id))
       if (open.length === 0) dismissal.resolve()
-      if (open.length === 0 && dismissal.at < oldest) this.#recent.delete(dismissal)
+      if (open.length === 0 && dismissal.at < oldest) this.#recentDismissals.delete(dismissal)
     }
     for (const { id } of nodes.filter(takesDismissals)) if (!this.#busy.has(id)) void this.#exchange(id)
   }
   async #exchange(id: string): Promise<void> {
-    const due = [...this.#recent].filter(({ outcomes }) => !outcomes.has(id))
+    const due = [...this.#recentDismissals].filter(({ outcomes }) => !outcomes.has(id))
     if (due.length === 0) return
     const { calls, threadIds } = this.#core
     const kinds = [...new Set(due.map(({ kind }) => kind))]

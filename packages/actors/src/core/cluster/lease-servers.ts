@@ -24,7 +24,7 @@ const TOMBSTONE_MS = 60_000
 
 export class LeaseServers {
   readonly #core: ClusterThread
-  /** By actor id. */
+  /** The known lease servers, by actor id. */
   readonly #servers = new Map<string, Server>()
   #lastNodeEndAt = -Infinity
   /** When a node whose servers do not report was last lost. */

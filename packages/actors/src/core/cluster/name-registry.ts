@@ -43,7 +43,9 @@ export class NameRegistry {
   readonly #cleared = new Set<number>()
   /** The entries of lost threads that wait for their probe. One that a caller needs is probed at once. */
   readonly #unprobed = new Map<string, Entry>()
-  /** By key: a second actor that has had the name. It gets the entry when that is freed, unless it is told of its loss first. */
+  /**
+   * By name: a second actor that claims it. It gets the name once that is free, unless it was told that it has lost.
+   */
   readonly #rivals = new Map<string, Entry & { hasLost?: true }>()
   /** In a cluster: the actors whose names have just been released. */
   readonly #released: NameTombstones
@@ -113,12 +115,12 @@ export class NameRegistry {
           `the node of ${entry.address.id} is down, and not all other nodes know that yet; try again`,
         )
       if (isNew) throw nameTaken(name, entry.address)
-      return this.#contest(key, entry.address, { name, address, claimer })
+      return this.#resolveNameConflict(key, entry.address, { name, address, claimer })
     }
     this.#entries.set(key, { name, address, claimer })
   }
   /** Asks whether `holder` is alive before `rival` loses its name. A blocked thread may report a holder that has stopped. */
-  #contest(key: string, holder: Address, rival: Entry & { hasLost?: true }): void {
+  #resolveNameConflict(key: string, holder: Address, rival: Entry & { hasLost?: true }): void {
     const { calls } = this.#core
     const known = this.#rivals.get(key)
     if (known?.address.equals(rival.address) === false)

@@ -22,5 +22,5 @@ export interface HostFinder {
   /** Resolves with true if the host runs the behavior of this name as the group `name`. It may miss one in a failover. */
   runs(by: never, behavior: string, name: string): Promise<boolean>
 }
-/** By the name of the host. */
+/** The functions that look up hosted actors, by the name of their host, such as `replicated`. */
 export const hostFinders: Map<string, HostFinder> = new Map()

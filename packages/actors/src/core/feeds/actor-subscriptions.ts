@@ -67,7 +67,9 @@ export function receiveUpdate(cell: Cell, token: number, update: FeedUpdateWire,
   if (update.ended === true) onPublisherStopped(subscription)
   subscribe(cell, token, subscription)
 }
-/** Only a key gets a further actor. A subscription to any other publisher no longer keeps its subscriber awake. */
+/**
+ * A subscription to a stopped publisher no longer keeps its subscriber awake, unless that is a key, which may restart.
+ */
 export function onPublisherStopped(subscription: SubscriptionWire): void {
   if (!(subscription.to instanceof RoutedRef)) subscription.isAwaited = false
 }

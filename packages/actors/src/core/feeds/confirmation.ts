@@ -26,7 +26,9 @@ const HAS_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiti
 
 type FollowArguments = readonly [follower: ActorRef, token: number | string, request: FollowRequestWire]
 
-/** What a publisher's thread has answered. `at` is its latest event id, unless a turn has handled the request. */
+/**
+ * A publisher's answer to a subscription request. `at` is its latest event id, unless a turn has handled the request.
+ */
 export interface Confirmation {
   readonly at?: string | undefined
   readonly hasStopped?: boolean
@@ -55,7 +57,7 @@ export function askToConfirm(
   )
 }
 
-/** By subscriber: the time until which its turns wait for no publisher. */
+/** For each subscriber: the time until which its turns do not wait for publishers to confirm subscriptions. */
 const waitsResumeAt = new WeakMap<Cell, number>()
 
 /** Called when a confirmation has expired. Further waits would add up, and let the asks in the subscriber's mailbox expire. */

@@ -76,7 +76,9 @@ export interface FeedUpdateWire {
   readonly lost?: true
   /** Set together with `lost` if the publishing actor has stopped. `at` is then the id of its final event. */
   readonly ended?: true
-  /** Set by a copy of an available key that has got this follower from another copy, and lets it miss no event. */
+  /**
+   * Set by a replica of an available key that has taken this follower over from another, so that it misses no event.
+   */
   readonly inherited?: true
 }
 interface Follower {
@@ -96,9 +98,9 @@ interface Follower {
   echo: number
   /** True if a renewal shows that the follower missed a "state changed" notice, so the notice is sent again. */
   isStale: boolean
-  /** For an available key: the other copy that has been told of this follower. */
+  /** For an available key: the other replica that has been notified of this follower. */
   sharedWith?: string | undefined
-  /** For a follower that another copy of an available key has named: whether it has subscribed here since. */
+  /** For a follower taken over from another replica of an available key: whether it has subscribed here since. */
   handover?: 'inherited' | 'subscribed'
 }
 interface PendingChange {

@@ -69,7 +69,7 @@ export class Following {
   #sentEcho = 0
   /** The `echo` of the latest update. */
   #receivedEcho = 0
-  /** By generation: the waiting updates of the copies that are taking over an available key. */
+  /** The buffered updates from the replicas that are taking over an available key, by generation. */
   readonly #held = new Map<string, FeedUpdateWire[]>()
   #cancelHandoverTimeout: (() => void) | undefined
   /** Set once the followed actor has sent its last update: whether all its events have arrived. */
@@ -160,20 +160,20 @@ export class Following {
     const isOtherCopy = this.history !== undefined && generation !== this.history.born
     if (isOtherCopy && update.inherited === true && this.#sourceEnd === undefined && !this.#held.has(generation))
       this.#held.set(generation, [])
-    if (this.#held.get(generation)?.push(update) === undefined) this.#takeInOrder(update)
+    if (this.#held.get(generation)?.push(update) === undefined) this.#applyUpdateInOrder(update)
     if (this.#held.size === 0 || (isOtherCopy && this.#cancelHandoverTimeout !== undefined)) return
     this.#cancelHandoverTimeout?.()
     // A copy may name itself long before it has the data, so its first, empty update starts no timeout.
     const isWaiting = this.#held.values().some(updates => updates.length > 1 || updates[0]!.events.length > 0)
     const core = this.#self.address.core as FeedThread
-    this.#cancelHandoverTimeout = isWaiting ? core.later(HANDOVER_TIMEOUT_MS, () => this.#giveUpSource()) : undefined
+    this.#cancelHandoverTimeout = isWaiting ? core.later(HANDOVER_TIMEOUT_MS, () => this.#abandonPublisher()) : undefined
   }
-  #giveUpSource(): void {
+  #abandonPublisher(): void {
     this.#cancelHandoverTimeout = undefined
-    // As a message, because only the listener's turn reports what a program's callback throws.
+    // The loss is sent as a message, because only the listener's turn reports what a program's callback throws.
     this.#self.tellUnknown(HEARD, [this.token, { at: `${this.history!.born}.-1`, events: [], lost: true }])
   }
-  #takeInOrder(update: FeedUpdateWire): void {
+  #applyUpdateInOrder(update: FeedUpdateWire): void {
     const { lost, ended, events } = update
     try {
       if (lost !== true || events.length > 0) this.#apply(update)
@@ -183,12 +183,12 @@ export class Following {
         this.#wasLost = true
         // A request may reach the next copy before the followed one has named this subscription there.
         if (parseEventId(update.at)[0] !== this.history?.born) void this.begin()
-        else this.#continueAtNextCopy(update.at)
+        else this.#continueAtNextReplica(update.at)
       }
     }
   }
   /** Takes the updates that the next copy has sent already, if any, and subscribes again. */
-  #continueAtNextCopy(finalId: string): void {
+  #continueAtNextReplica(finalId: string): void {
     this.#sourceEnd = finalId === this.history!.id ? 'complete' : 'incomplete'
     const [generation, updates = []] = this.#held.entries().next().value ?? []
     this.#held.delete(generation!)

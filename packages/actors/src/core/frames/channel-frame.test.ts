@@ -26,7 +26,7 @@ test.each([
   ['IDLE', 0, 73, 8, -2],
   ['FLUSH', 0, 74, 9, -1],
   ['DEPART', 3, 75, 10, 3],
-] as const)('%s with ticket %i is read from code %i, and from the code %i and ticket %i of 0.8.0', (...row) => {
+] as const)('the channel frame %s with ticket %i is decoded from code %i, and from the code %i and ticket %i of 0.8.0', (...row) => {
   const [name, ticket, code, oldCode, oldTicket] = row
   const message = read(headerOf(code, ticket))
   expect([message.op, message.ticket]).toEqual([{ ...frame }[name], ticket])

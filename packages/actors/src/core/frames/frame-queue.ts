@@ -8,7 +8,7 @@ import { bodyAt } from './body.ts'
 import { type HeldFrame, wordsOf } from './frame.ts'
 
 const MAX_FRONT_FRAMES = 256
-/** What a frame takes of the heap as an object of its own. */
+/** The heap overhead of a frame that is kept as an object of its own. */
 const FRAME_HEAP_BYTES = 200
 
 export class FrameQueue {

@@ -1,5 +1,5 @@
-// What one thread keeps for all its goroutines. Lower folders reach goroutines through this object, as they may not
-// import this one.
+// The per-thread state of all goroutines. Lower folders reach goroutines through this object, as they may not import
+// this folder.
 import type { Cell } from '../turns/cell.ts'
 import { pipelines } from './pipelines.ts'
 import { RemoteStages } from './remote-stages.ts'
@@ -13,7 +13,7 @@ export class Goroutines {
   readonly remoteStages: RemoteStages
   readonly pipelines = pipelines
   readonly dismissReaders = dismissReaders
-  /** By the id of a supervised run: its end, until its actor has received that (supervisor.ts). */
+  /** The outcome of each supervised goroutine run, by its id, until its actor has received it (supervisor.ts). */
   readonly unreportedEnds = new Map<string, Promise<RunEnd>>()
 
   constructor(core: GoroutineThread) {

@@ -90,8 +90,8 @@ async function awaitDescendants(runner: GoroutineRunner, result: unknown): Promi
   }
 }
 
-/** Resolves when the sends that a body has left waiting have ended, or nobody takes them. Undefined if there are none. */
-function afterSends({ cell, stopped }: GoroutineRunner): Promise<void> | undefined {
+/** Resolves when a finished goroutine's pending sends have completed or been given up. Undefined if there are none. */
+function awaitPendingSends({ cell, stopped }: GoroutineRunner): Promise<void> | undefined {
   const sends = [...CancelScope.of(cell)].filter((wait): wait is Wait => wait instanceof Wait && wait.sends)
   if (sends.length === 0 || stopped !== undefined || cell.status !== 'running') return undefined
   const endOf = ({ userPromise, chan }: Wait): unknown =>
@@ -294,7 +294,7 @@ export class GoroutineRunner {
   }
   #onTurnEnded(thrown: unknown, value: unknown): void {
     const { cell } = this
-    const sent = thrown === undefined && cell.extra!.waits?.isWaiting === true ? afterSends(this) : undefined
+    const sent = thrown === undefined && cell.extra!.waits?.isWaiting === true ? awaitPendingSends(this) : undefined
     if (sent === undefined) return this.#onWorkEnded(thrown, value)
     const onSent = (error: unknown): void => this.#onWorkEnded(error, value)
     turns.hook(cell, 'body', () => sent, onSent, Infinity)

@@ -84,7 +84,7 @@ export class SupervisedEntry {
   /** The name, or the key of a queued start. */
   readonly key: string
   readonly name: string
-  /** That of the latest run on this thread. Undefined before the first. */
+  /** The kind of the goroutine's latest run on this thread. Undefined before the first. */
   kind: GoroutineKind | undefined = undefined
   data: EntryWire
   /** Undefined until this thread has found the goroutine by its name. */

@@ -21,7 +21,7 @@ import { FEEDS_BACKLOG, HAS_BACKLOG, IS_TIGHT, NO_BACKLOG, TIGHT_SHARE } from '.
 import type { Cell } from '../turns/cell.ts'
 import type { MessagingThread } from './thread.ts'
 
-/** How often a thread checks whether a backlog is gone. */
+/** How often a thread checks whether a receiver's backlog has cleared. */
 const CHECK_INTERVAL_MS = 20
 /** `ready()` waits while this share of the budget is used, so that the tells that follow it have room. */
 const READY_SHARE = 0.95
@@ -53,7 +53,7 @@ interface Queued {
 export class Backpressure {
   readonly #core: MessagingThread
   /** The ids that this thread has marked, each with the function that gives its pressure now. */
-  readonly #marked = new Map<number, () => number>()
+  readonly #backlogMarks = new Map<number, () => number>()
   readonly #queued = new Map<number, Queued>()
   /** The count to which the latest message belongs, and the bytes of its queue before it. */
   #last: { readonly queued: Queued; readonly before: number } | undefined
@@ -146,28 +146,28 @@ export class Backpressure {
   #mark(actor: number, pressureNow: () => number): void {
     const { budget } = this.#core.platform
     const pressure = pressureNow()
-    if (pressure <= (this.#marked.get(actor)?.() ?? NO_BACKLOG)) return
+    if (pressure <= (this.#backlogMarks.get(actor)?.() ?? NO_BACKLOG)) return
     this.#checkLater()
-    this.#marked.set(actor, pressureNow)
+    this.#backlogMarks.set(actor, pressureNow)
     budget.mark(actor, pressure)
-    budget.publishMarkCount(this.#marked.size)
+    budget.publishMarkCount(this.#backlogMarks.size)
   }
   /** Call it before an entry is added. */
   #checkLater(): void {
-    if (this.#marked.size + this.#queued.size === 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
+    if (this.#backlogMarks.size + this.#queued.size === 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
   }
   #check(): void {
     const { budget } = this.#core.platform
     for (const [id, { to }] of this.#queued)
       if (budget.words[IS_TIGHT] === 0 || this.#bytesAhead(to) <= this.#core.limits.paced.bytes) this.#queued.delete(id)
-    for (const [actor, pressureNow] of this.#marked) {
+    for (const [actor, pressureNow] of this.#backlogMarks) {
       if (budget.words[IS_TIGHT] !== 0 && pressureNow() !== NO_BACKLOG) continue
-      this.#marked.delete(actor)
+      this.#backlogMarks.delete(actor)
       budget.mark(actor, NO_BACKLOG)
     }
     // A mark may have been cleared for another actor that shares it.
-    for (const [actor, pressureNow] of this.#marked) budget.mark(actor, pressureNow())
-    budget.publishMarkCount(this.#marked.size)
-    if (this.#marked.size + this.#queued.size > 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
+    for (const [actor, pressureNow] of this.#backlogMarks) budget.mark(actor, pressureNow())
+    budget.publishMarkCount(this.#backlogMarks.size)
+    if (this.#backlogMarks.size + this.#queued.size > 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
   }
 }

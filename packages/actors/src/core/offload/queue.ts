@@ -167,7 +167,7 @@ export class RunQueue {
     run.submission ??= this.#offloading.submit(run.job, run, this.#resources)
   }
   #submitAhead(): void {
-    if (this.#paused.size > 0) return this.#lend()
+    if (this.#paused.size > 0) return this.#lendPausedThreads()
     if (this.#hasLent && (this.#hasLent = this.#offloading.widen?.(this.#active) === true)) return
     for (let run = this.#firstUnsubmitted; run !== undefined; run = this.#firstUnsubmitted) {
       if (run.waiter !== undefined || this.#ahead >= this.#offloading.lookahead) return
@@ -216,7 +216,7 @@ export class RunQueue {
 
   pause(run: QueuedRun): void {
     this.#paused.add(run)
-    this.#lend()
+    this.#lendPausedThreads()
   }
   resume(run: QueuedRun): void {
     if (!this.#paused.delete(run)) return
@@ -224,7 +224,7 @@ export class RunQueue {
     this.#cancelStall = undefined
   }
   /** Starts waiting runs in the places of paused functions. */
-  #lend(): void {
+  #lendPausedThreads(): void {
     let run = this.#waiting.first
     while (run !== undefined && this.#active - this.#paused.size < this.#offloading.width) {
       const { next } = run
@@ -234,21 +234,21 @@ export class RunQueue {
     if (this.#waiting.size === 0 || this.#paused.size < this.#active) return
     this.#cancelStall ??= this.#core.later(STALL_MS, () => {
       this.#cancelStall = undefined
-      // If a listener waits for a run, that is younger than the runs that were queued before it.
+      // A run that a progress listener awaits was queued after the others, so the newest run gets the thread.
       const { last } = this.#waiting
       if (last !== undefined && this.#paused.size >= this.#active) this.#borrow(last)
     })
   }
   #borrow(run: QueuedRun): void {
     // The pool starts its jobs in order, so it must have none before this one.
-    while (this.#ahead > 0) if (!this.#takeBackLast()) break
+    while (this.#ahead > 0) if (!this.#requeueLastRun()) break
     this.#dequeue(run)
     this.#hasLent = true
     this.#offloading.widen?.(this.#active + 1)
     this.#activate(run)
   }
   /** Takes the youngest run of the lookahead back from the pool. Returns false if a thread has it. */
-  #takeBackLast(): boolean {
+  #requeueLastRun(): boolean {
     const last = this.#firstUnsubmitted?.previous ?? this.#waiting.last!
     if (!last.withdraw()) return false
     this.#firstUnsubmitted = last
@@ -263,7 +263,7 @@ export class RunQueue {
     if (run.isEnded || (run.isActive && run.waiter === undefined)) return
     const startedAt = this.#core.platform.now() - waitedMs
     run.waiter = { startedAt, until: startedAt + timeoutMs, sender: hasBegun || undefined }
-    while (!run.isActive && run.submission !== undefined) if (!this.#takeBackLast()) return
+    while (!run.isActive && run.submission !== undefined) if (!this.#requeueLastRun()) return
   }
   #noteExpiry({ waiter }: QueuedRun): void {
     if (waiter !== undefined) this.#congestion.noteExpiry(waiter, this.#core.platform.now())

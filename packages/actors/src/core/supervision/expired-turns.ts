@@ -25,9 +25,9 @@ export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, tu
   revoke(cell, () => cell.core.failures.toTroupeError(error))
   if (after !== undefined) return after(error, undefined)
   const action = requestedAction(cell.loaded!.supervision, error)
-  // Troupe's own actors restart.
+  // Troupe's internal actors restart after a timeout, and never resume.
   if (action === 'resume' && cell.status === 'running' && !managesOwnWork(cell)) {
-    if (cell.extra?.transactions === undefined) return resumeWithCopy(cell, error, method.name)
+    if (cell.extra?.transactions === undefined) return resumeWithStateCopy(cell, error, method.name)
     cell.extra.transactions.keepWork() // a persistent actor loads its state again
   }
   decide(cell, error, method.name, true, action)
@@ -41,7 +41,7 @@ function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): Troupe
   )
 }
 
-function resumeWithCopy(cell: Cell, error: TroupeError, method: string): void {
+function resumeWithStateCopy(cell: Cell, error: TroupeError, method: string): void {
   const { stopping } = cell.loaded!.behavior
   setStatus(cell, 'leaving')
   const resume = (thrown?: unknown): void => {

@@ -213,7 +213,7 @@ export function fault(cell: Cell, error: unknown, method: string, asker: Asker |
   decide(cell, error, method, false)
 }
 
-/** By default, only failed starts end an actor. Whatever its callers send, it stays. */
+/** By default, an actor is stopped only by failed starts, never by faults in its handlers. */
 const NO_RESTART_LIMIT: Supervision = { onFault: 'resume', max: Infinity }
 
 /** Applies the supervision strategy. `action` is its answer to this error, if it has been asked already. */
@@ -226,7 +226,7 @@ export function decide(cell: Cell, error: unknown, method: string, ended: boolea
   const more = cell.ensureExtra()
   const { supervision } = cell.loaded!
   const isDefault = isDefaultPolicy(supervision)
-  // A child that has escalated is gone, and a restart spawns it again.
+  // A child that has escalated has stopped, and only a restart of its parent spawns it again.
   const isResumable = !ended && more.run === undefined && !(isDefault && method === '(child)')
   const isUnlimited = isDefault && status !== 'starting'
   if (isUnlimited && ended) more.restarts = [] // a backoff would delay the other callers

@@ -13,10 +13,10 @@ import { threadOf } from './thread.ts'
 
 /** Without a deadline, this bounds a time without progress, the steps of workflows, and the wait for the store. */
 export const STALL_TIMEOUT_MS = 10_000
-/** What the messages get that earlier ones have caused. Actors may tell each other for ever. */
+/** How long a stop waits for messages that earlier messages have caused, as actors may tell each other for ever. */
 export const CAUSED_MESSAGES_MS = 5_000
 
-/** What a pass over a tree waits for at each actor: the messages that wait there now, or until it has nothing to do. */
+/** What a stop waits for at each actor of a tree: until its present messages are handled, or until it is idle. */
 export type TreeWait = 'handled' | 'idle'
 
 /** Lists an actor and its local descendants, parents first. It is iterative, as a tree may be deeper than the stack. */
@@ -56,7 +56,7 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
   let turns = 0
   for (let level = [top]; level.length > 0; level = level.flatMap(({ extra }) => extra!.children())) {
     const owed = level.map(cell => [cell, OwedMessages.of(cell)] as const).filter(([cell]) => isBusy(cell))
-    await Promise.all(owed.map(([cell, one]) => (wait === 'idle' ? one.idle() : handledOrStalled(cell, one))))
+    await Promise.all(owed.map(([cell, one]) => (wait === 'idle' ? one.idle() : waitUntilHandledOrStalled(cell, one))))
     turns += countTurns(level)
     for (const cell of level) {
       if (cell.status === 'moved') away.push(calls.passOver(cell.address, wait))
@@ -67,7 +67,7 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
 }
 
 /** An open turn is no stall, as it has a time limit of its own, and a stop waits for it anyway. */
-async function handledOrStalled(cell: Cell, owed: OwedMessages): Promise<void> {
+async function waitUntilHandledOrStalled(cell: Cell, owed: OwedMessages): Promise<void> {
   const handled = owed.handled().then(() => true)
   for (let before = -1; before !== owed.progress || openTurns(cell).length > 0;) {
     // After a turn has timed out, its actor may need a moment to start again.

@@ -52,7 +52,7 @@ class CallIndex<Work> {
   }
 }
 
-/** One run of `started`: what the actor had before it, and what the hook has done with that. */
+/** One run of the `started` hook: the actor's earlier timers and subscriptions, and which of them the hook renews. */
 interface HookRun {
   readonly turn: Turn
   /** The timers that the hook has set, and that stand for no earlier one. */
@@ -61,7 +61,7 @@ interface HookRun {
   readonly subscriptions: CallIndex<SubscriptionWire>
   /** A persistent actor still lists these, until the hook commits. */
   readonly cancelled: Set<UserTimer>
-  /** By a renewed timer's number: the handle that the hook has got for it, and whether it has cancelled the earlier one. */
+  /** For each timer that `started` has set again, by number: its new handle, and whether the old one was cancelled. */
   readonly renewed: Map<number, { readonly handle: TimerHandle; isRestarted: boolean }>
 }
 const runs = new WeakMap<Cell, HookRun>()
@@ -93,7 +93,7 @@ export function renewTimer(cell: Cell, wanted: UserTimer): TimerHandle | undefin
   // A node of 0.8.0 does not pass on the ms of `ctx.after`. They were at least the time that is left.
   const latest = cell.core.platform.now() + wanted.ms!
   const isEqual = (timer: UserTimer): boolean => (timer.ms === undefined ? timer.due <= latest : timer.ms === wanted.ms)
-  // A hook that has cancelled a timer replaces that one, and not a further one that is equal.
+  // If `started` has cancelled an equal timer, the new one replaces that timer and no other.
   const cancelled = run.cancelled.values().find(timer => equal.has(timer) && isEqual(timer))
   const found = cancelled ?? equal.values().find(isEqual)
   if (found === undefined) return undefined
@@ -142,7 +142,7 @@ export function replaceEarlierTimers(cell: Cell, why: Started, ofMessagesToo = f
   if (cell.extra!.systemQueue?.some(call => !(call instanceof UserTimer)) === true)
     provisional.set(cell, new CallIndex<UserTimer>(cell.core, run.added, timer => timer.call))
 }
-/** By actor: the new timers of `started`, until it sets a timer with nothing left in its system queue. */
+/** For each actor: the new timers of `started` that the handler of an earlier piped result may still replace. */
 const provisional = new WeakMap<Cell, CallIndex<UserTimer>>()
 
 /** Returns the timer of `started` that `next` replaces, as a result from before that hook goes on with the same chain. */

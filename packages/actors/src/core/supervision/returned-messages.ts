@@ -83,7 +83,7 @@ export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   // `route` takes no other built-in calls. Events go on only if their subscriptions do.
   const isKept = (method: string): boolean =>
     method === HEARD ? work !== undefined : takeBackMail !== undefined || isCall(method)
-  const routed = [interleavedQueue, cell.mailbox].flatMap(queue => (queue ? takeRouted(cell, queue, isKept) : []))
+  const routed = [interleavedQueue, cell.mailbox].flatMap(queue => (queue ? dequeueRoutedCalls(cell, queue, isKept) : []))
   if (work !== undefined) {
     const argument = [as!.key, WAKE, cell.core.copyFor(work, cell.core)]
     routed.unshift([{ head: routeHead(cell), from: undefined, argument }, 0, undefined])
@@ -98,7 +98,7 @@ export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
 const isCall = (method: string): boolean => !method.startsWith('~') || method === ONCE || hasCaller(method)
 const routeHead = ({ core }: Cell): number => (core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS
 
-function queueAtRouter(router: Cell, key: string, routed: readonly Routed[]): void {
+function queueAtRouter(router: Cell, key: string, routed: readonly RoutedMessage[]): void {
   const { core, extra } = router
   extra!.parked?.release(key) // a stop and the messages behind it must be parked again, after these
   const queue = (extra!.interleavedQueue ??= core.newMailbox())
@@ -106,7 +106,7 @@ function queueAtRouter(router: Cell, key: string, routed: readonly Routed[]): vo
   core.scheduler.enqueue(router)
 }
 /** The notice of the actor's end follows these messages, so the router has all of them before it starts the next actor. */
-function sendToRouter(cell: Cell, routed: readonly Routed[]): void {
+function sendToRouter(cell: Cell, routed: readonly RoutedMessage[]): void {
   const { core, address, parent, extra } = cell
   const send = (): void => {
     for (const [{ head, from, argument }] of routed) {
@@ -122,13 +122,13 @@ function deliveryOf(router: Cell, { head, from, argument }: TakenMessage): (to: 
   return to => (to as ActorRef).sendForward(router, from, (head & ASKED) !== 0, method, args)
 }
 
-type Routed = [message: TakenMessage, bytes: number, trace: unknown]
+type RoutedMessage = [message: TakenMessage, bytes: number, trace: unknown]
 
 /** Empties a queue, and returns the calls of others in the form in which the router has received them. */
-function takeRouted(cell: Cell, queue: Mailbox, isKept: (method: string) => boolean): Routed[] {
+function dequeueRoutedCalls(cell: Cell, queue: Mailbox, isKept: (method: string) => boolean): RoutedMessage[] {
   const { core, address, extra } = cell
   const { methods, codec } = core.platform
-  const routed: Routed[] = []
+  const routed: RoutedMessage[] = []
   while (queue.count > 0) {
     const [message, { bytes }] = [{} as TakenMessage, queue]
     queue.take(message)

@@ -246,7 +246,7 @@ function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError
   }
 }
 
-/** An actor has ended only once its name is free, so that whoever reacts to its end can take the name. */
+/** Frees an actor's name before its end is announced, so that code that reacts to the end can take the name. */
 function releaseName(cell: Cell, name: string, then: () => void): void {
   const core = threadOf(cell)
   const extra = cell.extra!

@@ -5,13 +5,13 @@ import { type Restarts, supervise } from './strategy.ts'
 
 const oops = new Error('oops')
 
-test('an actor resumes by default, and restarts if it sets only the limits of restarts', () => {
+test('after a fault an actor resumes by default, and restarts if its supervision sets only restart limits', () => {
   const limits = [{ max: 9 }, { within: 9 }, { backoff: { first: 1, longest: 1 } }]
   const kinds = [{}, ...limits].map(rules => supervise(rules, [], oops, 0).decision.kind)
   expect(kinds).toEqual(['resume', 'restart', 'restart', 'restart'])
 })
 
-test('without limits: five restarts in ten seconds, ever later, then it is the parent’s', () => {
+test('by default an actor restarts five times in ten seconds with growing delays, and then escalates to its parent', () => {
   let restarts: Restarts = []
   const decisions = [0, 100, 200, 300, 400, 500].map(now => {
     const result = supervise({ onFault: 'restart' }, restarts, oops, now)

@@ -13,8 +13,8 @@ export type FollowerWire = readonly [ref: ActorRef, token: number]
 export interface ActorFeed {
   dropFollowers(isLost: (address: Address) => boolean): void
   /**
-   * Makes the following actors, or the listeners that another copy has been told of, subscribe again. That takes them to
-   * the copy that serves the key now.
+   * Makes the subscribed actors, or the listeners that another replica knows of, subscribe again. That takes them to
+   * the replica that serves the key now.
    */
   redirect(kind: 'actors' | 'listeners'): void
   /** True if the actor's feed has a subscriber, such as a browser page or another program. */

@@ -39,32 +39,32 @@ interface ProbeThread extends TurnThread {
   readonly calls: TurnThread['calls'] & { send(thread: number, call: 'probeCycle' | 'breakCycle', args: unknown): void }
 }
 
-/** By actor whose mailbox is due for a search: the time up to which its asks have started their probes. */
+/** For each actor that is due for deadlock detection: the time up to which its queued asks have sent probes. */
 const probedUntil = new WeakMap<Cell, number>()
-/** By turn: the ids of the probes that have passed it. */
+/** For each turn: the ids of the deadlock probes that have passed it. */
 const passed = new WeakMap<Turn, Set<string>>()
 
 /** Called when an actor's ask is queued behind an open turn. Such an ask is the last step into every cycle. */
 export function watchForCrossedAsks(cell: Cell): void {
-  if (!probedUntil.has(cell)) searchLater(cell, MIN_WAIT_MS, -Infinity)
+  if (!probedUntil.has(cell)) scheduleCycleSearch(cell, MIN_WAIT_MS, -Infinity)
 }
-function searchLater(cell: Cell, ms: number, until: number): void {
-  if (!probedUntil.has(cell)) cell.core.later(ms, () => startProbes(cell))
+function scheduleCycleSearch(cell: Cell, ms: number, until: number): void {
+  if (!probedUntil.has(cell)) cell.core.later(ms, () => startCycleProbes(cell))
   probedUntil.set(cell, until)
 }
-function startProbes(cell: Cell): void {
+function startCycleProbes(cell: Cell): void {
   const { core } = cell
   const [since, until] = [probedUntil.get(cell)!, core.platform.now() - MIN_WAIT_MS]
   probedUntil.delete(cell)
-  // A turn that has asked nobody is in no cycle. If it closes one later, its own ask starts the probe.
+  // A turn that has made no ask is in no ask cycle. If it closes one later, its own ask starts the probe.
   if (!openTurns(cell).some(turn => turn.hasAsked && holdsMailbox(turn))) return
   const asks = queuedAsks(cell)
   const next = asks.reduce((min, { startedAt }) => (startedAt > until ? Math.min(min, startedAt) : min), Infinity)
-  if (next < Infinity) searchLater(cell, Math.max(SEARCH_INTERVAL_MS, next - until), until)
+  if (next < Infinity) scheduleCycleSearch(cell, Math.max(SEARCH_INTERVAL_MS, next - until), until)
   const [origin, id] = [refTo(cell.address), `${cell.address.id} ${until}`]
   const steps: Step[] = []
   for (const ask of asks)
-    if (ask.startedAt > since && ask.startedAt <= until) passOn(core, ask, [origin, id, describe(cell, ask), []], steps)
+    if (ask.startedAt > since && ask.startedAt <= until) forwardProbe(core, ask, [origin, id, describe(cell, ask), []], steps)
   followProbes(core, steps)
 }
 
@@ -86,13 +86,13 @@ export function followProbes(core: TurnThread, steps: Step[]): void {
     const queued = holdsMailbox(turn) ? queuedAsks(cell).filter(({ startedAt }) => startedAt <= until) : []
     const isAwaited = turn.fate === undefined && isOfTurn(asker)
     if (isAwaited || queued.length > 0) passed.set(turn, (passed.get(turn) ?? new Set<string>()).add(id))
-    if (isAwaited) passOn(core, asker, [origin, id, victim, handlers], steps)
+    if (isAwaited) forwardProbe(core, asker, [origin, id, victim, handlers], steps)
     for (const ask of queued)
-      passOn(core, ask, [origin, id, firstToExpire(victim, describe(cell, ask)), handlers], steps)
+      forwardProbe(core, ask, [origin, id, firstToExpire(victim, describe(cell, ask)), handlers], steps)
   }
 }
 /** Passes a probe to the turn that has made `ask`. */
-function passOn(core: TurnThread, ask: Asker, probe: Probe, steps: Step[]): void {
+function forwardProbe(core: TurnThread, ask: Asker, probe: Probe, steps: Step[]): void {
   const { routes, platform, nodes, calls } = core as ProbeThread
   const { actor, turn } = ask.chain!
   const { thread, number } = ask.peekHandle?.() ?? {
@@ -110,7 +110,7 @@ function onCycle(origin: Cell, victim: QueuedAsk, handlers: string[]): void {
   if (thread === core.platform.thread) breakCycle(core, victim, handlers)
   else core.calls.send(thread, 'breakCycle', [victim, handlers])
   // The probe has skipped any further cycle that shares a turn with this one.
-  searchLater(origin, SEARCH_INTERVAL_MS, -Infinity)
+  scheduleCycleSearch(origin, SEARCH_INTERVAL_MS, -Infinity)
 }
 export function breakCycle(core: TurnThread, [, holder, waiter]: QueuedAsk, handlers: readonly string[]): void {
   const cell = cellOf(core, holder)

@@ -17,7 +17,7 @@ const firstSeen = new WeakMap<object, { readonly actor: string; readonly origina
 export function unshareState(cell: Cell): void {
   const { state } = cell
   if (typeof state !== 'object' || state === null || cell.loaded!.isInternal) return
-  cell.state = isFlat(state) ? { ...state } : (copyOfData(state) ?? withOwnParts(state, cell))
+  cell.state = isFlat(state) ? { ...state } : (copyOfData(state) ?? copySharedParts(state, cell))
 }
 
 /** True for an ordinary object of primitives, which a spread copies. Many states are, so their spawns need no walk. */
@@ -52,7 +52,7 @@ function copyOfData(state: object): unknown {
 }
 
 /** Replaces the parts that another actor has got before. After a restart, an actor keeps those that are its own. */
-function withOwnParts(state: object, { address }: Cell): unknown {
+function copySharedParts(state: object, { address }: Cell): unknown {
   const owned = new Map<object, object>()
   const ownOf = (item: unknown): unknown => {
     if (typeof item !== 'object' || item === null) return item

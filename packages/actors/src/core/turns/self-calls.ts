@@ -62,7 +62,7 @@ export class UserTimer extends TimerNode implements SelfCall {
   get repeats(): boolean {
     return this.#period !== undefined
   }
-  /** What equal timers have in common, apart from their `ms` (core/supervision/renewed-work.ts). */
+  /** The fields by which two timers count as equal, apart from their `ms` (core/supervision/renewed-work.ts). */
   get call(): [method: number, repeats: boolean, args: unknown[]] {
     return [this.method, this.repeats, this.#args]
   }

@@ -22,10 +22,10 @@ import { type Batch, collector, type Collected, type Collector, isFull, type Out
 
 /** Arguments of `FLUSH`, which a shard of 0.8.0 answers with undefined. A method and its arguments follow them. */
 export const EACH_KEY = 'each key'
-/** For a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
+/** Marks a broadcast for a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
 export const EACH_SHARD = 'each shard'
 
-/** By the number of shards: one key of each. */
+/** For each number of shards: a list with one key of each shard. */
 const keysByCount = new Map<number, readonly string[]>()
 
 /** Returns a key for each slot. A message with that key takes the same way as those for the slot's real keys. */
@@ -65,7 +65,8 @@ export function fanOut(
       queue.unshift({ head, from: ask ?? from, argument: [key, ...call] }, bytes, undefined)
     }
   }
-  // If all shards went before their keys, the calls of a whole thread would wait at once, and burden the garbage collector.
+  // Keys run before further shards. Otherwise the calls of a whole thread would wait at once, and load the garbage
+  // collector.
   cell.core.scheduler.runFirst(() => keys.forEach(sendTo))
   if (outcomes === undefined) return undefined
   const reply = ctx.later<Collected>()
@@ -181,7 +182,7 @@ class KeyAsk implements Asker {
     return relay
   }
 }
-/** A leaving node waits for such an ask. */
+/** An ask that passes a broadcast on. A leaving node waits for its answer. */
 class Relay extends Ask {
   override get isRelay(): boolean {
     return true

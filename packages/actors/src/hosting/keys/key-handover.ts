@@ -15,7 +15,7 @@ export type { FollowerWire, TimerData }
 
 const feedOf = (ctx: Sends, ref: AnyRef): Feed | undefined => localCell(ctx, ref)?.extra?.feed as Feed | undefined
 
-/** Returns the followers of a key's actor on this thread that its copy `to` has not been told of. */
+/** Returns the subscribers of a key's actor on this thread that its replica `to` does not know of yet. */
 export function followersToShare(ctx: Sends, ref: AnyRef, to: string, withListeners: boolean): FollowerWire[] {
   const { nodes, routes } = receiver(ctx).core
   const mayShareListener = ({ address }: ActorRef): boolean =>
@@ -54,8 +54,8 @@ export function takeTimers(ctx: Sends, ref: AnyRef): TimerData[] {
   })
 }
 /**
- * Sets the timers of another copy in a key's actor on this thread, once that has started. If its `started` has set a
- * timer for the same handler, that one stands for them.
+ * Sets the timers of another replica in a key's actor on this thread, once that has started. A timer that its `started`
+ * hook has set for the same handler replaces them.
  */
 export function adoptTimers(ctx: Sends, ref: AnyRef, all: readonly TimerData[]): void {
   const cell = localCell(ctx, ref)

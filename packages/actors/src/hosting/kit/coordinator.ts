@@ -23,7 +23,7 @@ const RETRY_DELAY_MS = 200
 const HASH_RANGE = 2 ** 30
 
 interface State extends RouterTable {
-  /** By a router's index: the node and thread that it was last sent to. */
+  /** For each router, by index: the node and thread that it was last sent to. */
   readonly targets: Map<number, string>
   /** The indexes of the routers that have ended, and are not replaced yet. */
   readonly lost: Set<number>

@@ -40,7 +40,7 @@ export interface KeyedHost<Options> {
 }
 type AwakeKeys = Pick<ReadonlySet<string>, 'has' | 'size'>
 
-/** What a group was spawned with. It is plain data. */
+/** The settings that a keyed group was spawned with, as plain data. */
 export interface GroupSettings {
   readonly group: string
   readonly behavior: string

@@ -49,7 +49,7 @@ export function defineRouter(meta: ImportMeta, parts: HostParts): HostParts['rou
       ended(ctx: Ctx, key: string): void {
         ctx.state.actors.delete(key)
         ctx.state.ending.delete(key)
-        // What is released last comes first.
+        // Messages that are released last are handled first, so those that the actor has returned precede newer ones.
         for (const parked of [key, returnedOf(key)]) keyGate(ctx, settings.group).release(parked)
       },
       settled: noteOutcome,

@@ -21,7 +21,7 @@ export class Spill {
   readonly #cell: Cell
   readonly #queueFor: (head: number) => Mailbox
   readonly #counts = new Uint32Array(KEY_SLOTS)
-  /** For each message, the slot of its key. */
+  /** For each spilled message, the index of its key in `#counts`. */
   readonly #slots: PackedQueue<never>
   /** The messages that are older than the spilled ones, and have returned to the router. */
   readonly #returned = new WeakSet<object>()

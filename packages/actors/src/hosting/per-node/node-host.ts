@@ -28,7 +28,7 @@ import { threadScope } from '../thread-scope.ts'
 import { isEqualValue } from '../values.ts'
 import { canHost, hasImported, hostName, NODE_HOST, nodeProxy } from './node-proxy.ts'
 
-/** What a host is spawned with. Sent between nodes: the field names are fixed. */
+/** The settings that a `perNode` host is spawned with. Sent between nodes: the field names are fixed. */
 export interface NodeSettings {
   readonly group: string
   readonly names: BehaviorNames
@@ -48,7 +48,7 @@ type Ctx = Context<State, 'ended' | 'restart' | 'invite'>
 const RETRY_DELAY_MS = 1_000
 const REVIVAL_POLL_MS = 5
 
-/** By the state of a host: its actor's behavior, which is no plain data. */
+/** The behavior of each host's actor. It is kept outside the host's state, as it is not plain data. */
 const behaviors = new WeakMap<State, AnyBehavior>()
 
 export const nodeHost = behavior(moduleAt(import.meta), {
@@ -97,7 +97,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
       const { settings } = ctx.state
       const [retries, task] = [retryLog(ctx), `start '${settings.group}' on all nodes`]
       const { core, cell } = receiver(ctx)
-      // Not a turn or a pipe, for which a leave would wait while another node is unreachable.
+      // The invitation runs outside turns and pipes, since a leave would wait for those while a node is unreachable.
       inviteNodes(threadScope(core), settings).then(
         () => retries.succeeded(task),
         (error: unknown) => {

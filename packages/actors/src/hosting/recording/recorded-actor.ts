@@ -260,7 +260,7 @@ export class RecordedActor {
     const { feed } = cell.extra!
     const plain: RecordedSnapshotWire = { ...this.#plain(), ...(feed !== undefined && { feed: feed.data() }) }
     const shape = shapeOfState(cell)
-    // What the behavior's `snapshot` returns keeps these, too.
+    // Objects without a prototype are also recorded in what the behavior's `snapshot` returns.
     const bare = [...objectsIn(plain.state)].filter(one => isRecord(one) && Object.getPrototypeOf(one) === null)
     const deleted = this.#added.deletedIn(plain.state)
     return {

@@ -22,7 +22,7 @@ test.each<[string, string | undefined, Record<string, string>, number | undefine
   expect(callerAddress(incoming, proxies)).toBe(expected)
 })
 
-test('a peer counts as a proxy up to the edges of the private networks', () => {
+test('a peer counts as a proxy exactly if its address is in a private network', () => {
   const isProxy = (hostname: string): boolean => {
     const request = new Request('http://localhost/', { headers: via('203.0.113.1') })
     return callerAddress(new WebIncoming(request, { remoteAddr: { hostname } }), undefined) === '203.0.113.1'

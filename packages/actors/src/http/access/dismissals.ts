@@ -21,7 +21,7 @@ interface Link {
 export class Dismissals {
   #latest: Link = {}
   #listings = 0
-  /** For each caller of the latest listing: the number of the listing since which it has been in all of them. */
+  /** For each caller in the latest listing: the number of the first listing from which it has been in every one. */
   #listedSince = new Map<string, number>()
 
   add(test: CallerTest): void {

@@ -84,14 +84,14 @@ interface Copy {
   readonly path: string
   readonly query?: string | undefined
   readonly headers?: IncomingHttpHeaders
-  /** What the log calls the request, if the application seems to have no route for it. */
+  /** The name of the request in the log, if the application seems to have no route for it. */
   readonly subject?: string
   readonly isUpgrade?: boolean
 }
 
 export class MiddlewareChecks {
   readonly #deps: MiddlewareDeps
-  /** The subjects for which a check has passed, or the log has said that none does. */
+  /** The request names for which a middleware check has passed, or for which a warning has been logged. */
   readonly #knownSubjects = new Set<string>()
 
   constructor(deps: MiddlewareDeps) {
@@ -117,7 +117,7 @@ export class MiddlewareChecks {
     if (route !== 'unknown') {
       const passed = await within(RESPELLED_TIMEOUT_MS, this.#pass(route, { method: incoming.method, path: canonical }))
       if (passed !== undefined) return void (incoming.passed = passed.incoming)
-      this.#warnOfSilence()
+      this.#warnOfUnansweredCheck()
     }
     if (new URLSearchParams(query).has(REDIRECTED_PARAMETER)) {
       this.#warnOnce(
@@ -247,7 +247,7 @@ export class MiddlewareChecks {
       route.send(method, queries === '' ? url : `${url}?${queries}`, { ...headers, ...mark }).catch(() => undefined),
     )
     if (head === undefined) {
-      this.#warnOfSilence()
+      this.#warnOfUnansweredCheck()
       throw refusalOf(503)
     }
     const { status, cookies, retryAfter } = head
@@ -265,9 +265,9 @@ export class MiddlewareChecks {
         `${subject} was refused, as the server's request handlers answered ${method} ${url} with ${status}. ` +
           'Unless that is your login, let them pass this request to api.node or api.fetch (reported once)',
       )
-    throw refusalOf(status, secondsOf(retryAfter))
+    throw refusalOf(status, retryAfterSeconds(retryAfter))
   }
-  #warnOfSilence(): void {
+  #warnOfUnansweredCheck(): void {
     this.#warnOnce(
       'no answer',
       'your middleware has not answered the copy of a request. If it lets requests wait for each other, as a session ' +
@@ -296,7 +296,7 @@ function isFromOtherRoute(url: string, path: string): boolean {
 const isLoginRefusal = (status: number): boolean => (status >= 300 && status < 400) || [401, 403, 429].includes(status)
 
 /** Parses the header `retry-after`, which has seconds or a date. Returns undefined unless it names a later time. */
-function secondsOf(retryAfter = ''): number | undefined {
+function retryAfterSeconds(retryAfter = ''): number | undefined {
   const seconds = /^[\d.]+$/.test(retryAfter) ? Number(retryAfter) : (Date.parse(retryAfter) - Date.now()) / 1_000
   return seconds > 0 ? Math.ceil(seconds) : undefined
 }

@@ -10,7 +10,7 @@ import { Refusal, TroupeError } from '../../core/errors.ts'
 const OUTAGE_CODE = /^(?:E[A-Z]+$|(?:EAI|(?:ERR_)?SQLITE|ER|PROTOCOL|UND_ERR)_|(?!22)(?=.*\d)[\dA-Z]{5}$)|_TIMEOUT$/
 const MAX_CAUSES = 8
 
-/** True if the error or one of its causes has such a code, is a timeout, or is that of an ask without a reply. */
+/** True if the error or one of its causes has the code of an outage, is a timeout, or is that of an unanswered ask. */
 export function isOutage(error: unknown, depth: number = 0): boolean {
   if (error instanceof TroupeError) return !(error instanceof Refusal) || error.ran !== 'yes'
   if (typeof error !== 'object' || error === null || depth === MAX_CAUSES) return false

@@ -13,7 +13,7 @@ export interface Position {
 }
 
 export class CallOrder {
-  /** For each door and key with a call that has not left: resolves when the latest one has. */
+  /** For each door and key with a call that is not yet sent to its actor: resolves when the latest one is. */
   readonly #latest = new Map<string, Promise<void>>()
 
   /** Adds a call. `target` is its path, which ends with the handler, and its query. */

@@ -59,7 +59,7 @@ export class Calls {
   readonly #rechecked: RecheckedCalls
   /** The calls of identified callers that actors have yet to answer. */
   readonly #running = new LinkedList<RunningCall>()
-  /** The handlers for which the log has said that `enter` guards them. */
+  /** The handlers for which the hint that `enter` guards them has been logged. */
   readonly #explained = new WeakSet<ExposedHandler>()
 
   /** `problem` converts an error into the document that a caller may see. */

@@ -25,11 +25,11 @@ test.each([
   ['an intersection', z.object({ id: z.string().optional() }).and(z.object({ tag: tags }))],
   ['a nullable object', z.object({ tag: tags }).nullish()],
   ['a lazy object', z.lazy(() => z.object({ tag: tags })).meta({ id: 'Query' })],
-])('%s gets a single value as a list where it takes one', async (_, lists) => {
+])('a single query value becomes a list for an array field of %s', async (_, lists) => {
   expect(await new Fields([['tag', 'sea']]).validate(lists)).toEqual({ value: { tag: ['sea'] } })
 })
 
-test('a validator without a JSON Schema gets single values, and no repeated name', async () => {
+test('a validator without a JSON Schema gets query values as strings, and a repeated field is refused', async () => {
   const opaque = { '~standard': { version: 1, vendor: 'other', validate: (value: unknown) => ({ value }) } } as const
   expect(await new Fields(new URLSearchParams('a=x')).validate(opaque)).toEqual({ value: { a: 'x' } })
   expect(await new Fields(new URLSearchParams('a=x&a=y')).validate(opaque)).toMatchObject({ issues: [{ path: ['a'] }] })
@@ -43,7 +43,7 @@ test.each([
   ['a string that is split', z.string().transform(text => text.split(',')), 'tag=a,b', ['a', 'b']],
   ['a string that is split early', z.preprocess((text: string) => text.split(','), tags), 'tag=a', ['a']],
 ])(
-  'without a JSON Schema, %s is read rightly, or the issue says what to install (%#)',
+  'without a JSON Schema, a query field that is %s is parsed correctly, or the error says what to install (%#)',
   async (_, tag, query, value) => {
     const { validate } = z.object({ tag })['~standard']
     const result = await new Fields(new URLSearchParams(query)).validate({

@@ -90,7 +90,7 @@ export class FeedRoutes {
     const starting = new Set(subscriptions)
     const beats = setInterval(() => sink.sendHeartbeat(), STARTING_HEARTBEAT_INTERVAL_MS).unref()
     sink.onEnd(() => clearInterval(beats))
-    // the limit on a caller's feeds also bounds the copies that one request can cause
+    // the limit on a caller's feeds also bounds the middleware checks that one request can cause
     const isCounted = caller.json !== undefined || this.#deps.admission.addressOf(incoming) !== undefined
     const maxChecked = isCounted ? this.#deps.limiter.limits.feeds[0] : Infinity
     for (const [index, subscription] of subscriptions.entries()) {

@@ -9,7 +9,10 @@ import { type EventSink, type FeedMessage, isLast, numberedText } from './event-
 
 export class SocketRequest {
   readonly sink: EventSink
-  /** Set for a call. Once it has ended or is cancelled, no later call waits for it. */
+  /**
+   * A call's position in the order of its WebSocket. Once the call has ended or is cancelled, no later call waits for
+   * it.
+   */
   position: Position | undefined
   readonly #of: number
   readonly #open: Map<number, SocketRequest>

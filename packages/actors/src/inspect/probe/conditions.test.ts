@@ -23,5 +23,5 @@ test.for<[string, string]>([
   ['total=1 total>0', 'twice'],
 ])('refuses %s', ([search, why]) => expect(() => parse(search)).toThrow(why))
 
-test('the name of a field may have any case, and a value keeps its own', () =>
+test("a search condition ignores the case of a field's name, and keeps that of its value", () =>
   expect(parse(' NAME=Ann Total>1 total<5 ')).toEqual({ name: 'Ann', total: { gt: 1, lt: 5 } }))

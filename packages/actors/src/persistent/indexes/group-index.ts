@@ -33,10 +33,10 @@ export type Question = ({ readonly page: IndexQuery } | { readonly ranges: reado
   /** Set if only a complete answer will do: how long a repair may be awaited. */
   readonly waitMs?: number
 }
-/** It lacks the answer if that would be partial, and the question has `waitMs`. */
+/** The result of an index query. `answer` is undefined if it would be partial and the query has `waitMs`. */
 type Answer<T> = [answer: T | undefined, incomplete: Incomplete | undefined]
 
-/** Its message says why the index has no complete answer at the moment. */
+/** Thrown if an index has no complete answer at the moment. The message says why. */
 export class IndexIncomplete extends Error {}
 
 export function groupIndex(by: Sends, group: string): GroupIndex {

@@ -72,7 +72,7 @@ export class Inbox {
   setsTimers = true
   /** True if the latest read has left messages in the store. */
   isBehind = false
-  /** Set if a tell may be failing. */
+  /** Keeps each sender's stored tells in order behind a failing one. Set only if a tell may be failing. */
   order: TellOrder | undefined = undefined
   readonly #activation: Activation
   /** `queued`: a read waits for its batch. `sent`: the store has it. `handling`: its page is being worked off. */

@@ -29,15 +29,15 @@ const PAGE_MESSAGES = 1_000
 const HELD = 'it waits behind an earlier tell of its sender that has failed'
 
 /** The names of one sender's tells, oldest first, and whether each is held. */
-type Line = Map<string, boolean>
-const firstOf = (line: Line | undefined): string | undefined => line?.keys().next().value
+type SenderQueue = Map<string, boolean>
+const firstOf = (line: SenderQueue | undefined): string | undefined => line?.keys().next().value
 
 export class TellOrder {
   /** True while the lines are being read, which a change to them would outdate. */
   isLoading = false
   readonly #activation: Activation
-  /** By sender. */
-  readonly #lines = new Map<string, Line>()
+  /** The stored tells that wait in order, by sender. */
+  readonly #lines = new Map<string, SenderQueue>()
   /** The sender of each tell that is in a line. */
   readonly #senders = new Map<string, string>()
   /** True if the store may have other lines than these. */
@@ -120,7 +120,7 @@ export class TellOrder {
 
   /** Takes the tells that a transaction deletes out of their lines, and adds to it what follows from that. */
   advance(changes: Changes): void {
-    const shortened = new Set<Line>()
+    const shortened = new Set<SenderQueue>()
     for (const [name, list] of changes.messages ?? []) {
       const sender = this.#senders.get(name)
       if (sender === undefined || list.at(-1)!.kind !== 'delete') continue
@@ -133,7 +133,7 @@ export class TellOrder {
     if (shortened.size > 0) this.#release(shortened, changes)
   }
   /** Makes a page of tells ready in each line that begins with a held one. */
-  #release(lines: Iterable<Line>, changes: Changes): void {
+  #release(lines: Iterable<SenderQueue>, changes: Changes): void {
     const now = this.#activation.data.now()
     for (const line of lines) {
       if (line.values().next().value !== true) continue

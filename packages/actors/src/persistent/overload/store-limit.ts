@@ -18,7 +18,7 @@ const WEIGHT = 0.2
 const DISTANT_MS = 100
 /** Any other has become distant if it takes this long whatever the load. The queue of another thread explains less. */
 const BECAME_DISTANT_MS = 275
-/** For how many batches a quick one counts, and how many times its load it can vouch for. */
+/** For how many batches a quick batch counts as evidence, and up to which multiple of its load. */
 const RECENT_BATCHES = 8
 const MAX_PROVEN_FACTOR = 4
 
@@ -35,7 +35,7 @@ export class StoreLimit {
   #distanceMs = Infinity
   /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
   readonly #provenLoads: number[] = []
-  /** The load that the store can take, whatever the averages say. */
+  /** A load that the store has been shown to handle. It overrides lower estimates from the averages. */
   #safeLoad = 0
 
   /** The operations per ms that the store seems able to do. It is Infinity until a load has slowed the store down. */

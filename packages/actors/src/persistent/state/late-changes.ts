@@ -22,7 +22,7 @@ export class LateChanges {
   #frozen: unknown = undefined
   #unfrozen: object[] = []
   #contents: unknown[] | undefined = undefined
-  /** Set until the end of a microtask in which other code has used `ctx.state` during a turn. */
+  /** Set if code outside the current turn has read `ctx.state`, until the end of that microtask. */
   #lent: { readonly state: unknown } | undefined = undefined
 
   constructor(activation: Activation) {
@@ -37,7 +37,7 @@ export class LateChanges {
     if (cell.state === this.#frozen) return
     this.#frozen = cell.state
     if (this.#canFreeze) freeze(cell.state, refs, (this.#unfrozen = []))
-    this.#contents = this.#flattened()
+    this.#contents = this.#flattenContents()
   }
   /** Gives a writing turn its state. */
   thaw(): void {
@@ -66,7 +66,7 @@ export class LateChanges {
     void Promise.resolve().then(() => {
       this.#lent = undefined
       if (!this.#canFreeze && transactions.open === foreign && this.#hasChangedFrom(text))
-        foreign.failure = this.#lateError()
+        foreign.failure = this.#lateChangeError()
     })
     return state
   }
@@ -74,32 +74,34 @@ export class LateChanges {
   checkAssignment(isReading: boolean): void {
     const { open, foreign } = this.#activation.transactions
     if (isReading) throw new TypeError('Cannot assign to ctx.state, which is read only')
-    if (open === undefined || open.isImplicit || foreign !== undefined) throw this.#lateError()
+    if (open === undefined || open.isImplicit || foreign !== undefined) throw this.#lateChangeError()
   }
 
   /** Throws InvalidCall if a readonly turn has changed the state, or has failed with `error` in the attempt. */
   afterRead(handler: string, error: unknown): void {
-    if (this.#takeBack() || (error instanceof TypeError && FROZEN_OBJECT.test(error.message)))
-      throw this.#readError(handler, error)
+    if (this.#revertChanges() || (error instanceof TypeError && FROZEN_OBJECT.test(error.message)))
+      throw this.#readonlyViolationError(handler, error)
   }
-  /** The same in a transaction over several actors, whose state is not frozen. It had the text `before`. */
+  /**
+   * Like `afterRead`, for a transaction over several actors, whose state is not frozen. `before` is its earlier text.
+   */
   afterJointRead(handler: string, before: string | undefined): void {
-    if (this.#hasChangedFrom(before)) throw this.#readError(handler)
+    if (this.#hasChangedFrom(before)) throw this.#readonlyViolationError(handler)
   }
   /** Throws if code outside turns has changed the state, so that what it has sent meanwhile is dropped, too. */
   beforeImplicitCommit(): void {
     const { cell, storedState } = this.#activation
     const isThawed = this.#canFreeze && cell.state !== this.#frozen
-    if (isThawed ? storedState.hasUnsavedChange() === true : this.#takeBack()) throw this.#lateError()
+    if (isThawed ? storedState.hasUnsavedChange() === true : this.#revertChanges()) throw this.#lateChangeError()
   }
   /** Takes back a change that was made since the last turn, and logs it. */
   check(): void {
-    if (this.#activation.transactions.open?.turn === undefined && this.#takeBack())
-      this.#activation.data.log('error', `${this.#lateError().message}. The change is rolled back`)
+    if (this.#activation.transactions.open?.turn === undefined && this.#revertChanges())
+      this.#activation.data.log('error', `${this.#lateChangeError().message}. The change is rolled back`)
   }
 
   /** Returns true if there was a change. */
-  #takeBack(): boolean {
+  #revertChanges(): boolean {
     const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
     const isFrozen = cell.state === this.#frozen
@@ -116,11 +118,11 @@ export class LateChanges {
   #hasSameContents(): boolean {
     const before = this.#contents
     if (before?.length === 0) return true
-    const now = this.#flattened()
+    const now = this.#flattenContents()
     return now !== undefined && now.length === before?.length && now.every((item, at) => Object.is(item, before[at]))
   }
   /** Returns undefined if the state cannot be stored. */
-  #flattened(): unknown[] | undefined {
+  #flattenContents(): unknown[] | undefined {
     const { behavior, cell, refs } = this.#activation
     const list: unknown[] = []
     try {
@@ -130,12 +132,12 @@ export class LateChanges {
       return undefined
     }
   }
-  #readError(handler: string, cause?: unknown): InvalidCall {
+  #readonlyViolationError(handler: string, cause?: unknown): InvalidCall {
     const { id } = this.#activation
     const problem = `the readonly handler '${handler}' of ${id} has changed the state, which is not allowed`
     return new InvalidCall(`${problem}. Remove readonly, or work on a copy`, { actor: id, cause })
   }
-  #lateError(): TurnEnded {
+  #lateChangeError(): TurnEnded {
     return new TurnEnded(`the state of ${this.#activation.id} ${LATE}`)
   }
 }

@@ -14,7 +14,7 @@ import { NotStorable } from '../../store/errors.ts'
 
 const REBUILD = 'keep plain data there, or give the behavior snapshot and restore'
 
-/** Where the first state of a behavior has getters, and objects without a prototype. */
+/** Records where a behavior's initial state has getters, and objects without a prototype. */
 export class StateTemplate {
   readonly #behavior: BehaviorValue
   #getters: readonly FieldPath[] = []
@@ -43,8 +43,8 @@ export class StateTemplate {
     try {
       const survey = new StateSurvey(this.#behavior, state)
       if (survey.getters.length + this.#getters.length > 0) this.#checkGetters(state, survey, newState)
-      if (survey.bare.length + this.#bare.length > 0) this.#checkBare(state, survey)
-      if (survey.refs.length + survey.repeats.length > 0) checkPlaces(survey)
+      if (survey.bare.length + this.#bare.length > 0) this.#checkNullPrototypes(state, survey)
+      if (survey.refs.length + survey.repeats.length > 0) checkRepeatedObjects(survey)
     } catch (error) {
       throw error instanceof NotSendable ? unstorable(error.path, error.what, REBUILD) : error
     }
@@ -59,7 +59,7 @@ export class StateTemplate {
       throw unstorable(textOf(path), 'no longer the getter that state() defines', advice)
     }
   }
-  #checkBare(state: unknown, survey: StateSurvey): void {
+  #checkNullPrototypes(state: unknown, survey: StateSurvey): void {
     const expected = new Map(this.#bare.map(path => [valueAt(state, path), path]))
     const extra = survey.bare.find(object => !expected.has(object))
     if (extra !== undefined) {
@@ -75,7 +75,7 @@ export class StateTemplate {
 }
 
 /** Throws NotStorable for a ref with options, and for an object that is in two places and can be changed. */
-function checkPlaces(survey: StateSurvey): void {
+function checkRepeatedObjects(survey: StateSurvey): void {
   const ref = survey.refs.find(one => plainOptionsOf(one) !== undefined || one.limits!.signal !== undefined)
   if (ref !== undefined) {
     const advice = 'keep the plain ref, and call with() where you use it'

@@ -273,6 +273,6 @@ describe('kinds', () => {
   })
 })
 
-test.for([2 ** 31, 2 ** 32 + 100])('refuses %i bytes, as the length of a frame would wrap around', length => {
+test.for([2 ** 31, 2 ** 32 + 100])('the codec refuses %i bytes, as the length of a frame would overflow', length => {
   expect(() => new Codec(roomy(), []).encode([new Uint8Array(length)])).toThrow(NotSendable)
 })

@@ -16,7 +16,7 @@ import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
 import { readNumbers } from './number-arrays.ts'
 import type { RecordShapes } from './record-shapes.ts'
 
-/** Enough for objects that serve as dictionaries, such as counts by word. */
+/** The size of the key cache, as a power of two. It is enough for objects that serve as dictionaries. */
 const CACHED_KEY_BITS = 12
 /** The average memory overhead of a value in bytes: a slot, and the header of a string or object. */
 export const VALUE_BYTES = 24

@@ -60,7 +60,7 @@ export class ThreadHeartbeat {
     return this.#words.subarray(this.#at + TURN, this.#at + TURN + TURN_WORDS)
   }
 
-  /** The shared word in which the thread counts the actors that would lose state with it. */
+  /** The shared counter of the actors that would lose state with this thread. */
   get atRiskWord(): Int32Array {
     return this.#words.subarray(this.#at + AT_RISK, this.#at + AT_RISK + 1)
   }

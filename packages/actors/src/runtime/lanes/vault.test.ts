@@ -4,7 +4,7 @@ import { recordsIn, reserveVault, VaultWriter } from './vault.ts'
 const WRITER = 3
 const actor = (serial: number) => ({ home: 1, birth: 1, serial, protocol: { number: 1 } })
 
-test.each(['birth', 'state'] as const)('a %s record of 1 to 4 GiB is refused, and the old records stay', kind => {
+test.each(['birth', 'state'] as const)('the vault refuses a %s record of 1 to 4 GiB, and keeps its earlier records', kind => {
   const memory = reserveVault(2 ** 20)
   const writer = new VaultWriter(memory, WRITER)
   const [first] = [1, 2].map(serial => writer.put(0, kind, actor(serial), Uint8Array.of(serial), 0, 1))

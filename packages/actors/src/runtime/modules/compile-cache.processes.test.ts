@@ -32,7 +32,7 @@ test('the folder that the program has chosen', () => {
   expect(cacheWith({ NODE_COMPILE_CACHE: join(temporary, 'own') })).toBe(join(temporary, 'own'))
 })
 
-test.each([undefined, 'own'])("a thread puts back the program's own setting for its child processes: %s", own => {
+test.each([undefined, 'own'])("a thread restores the program's compile cache setting for its child processes: %s", own => {
   const module = JSON.stringify(new URL('./compile-cache.ts', import.meta.url).href)
   const program = `
     const { compileCache, restoreCacheSetting } = await import(${module})

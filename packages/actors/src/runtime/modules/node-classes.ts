@@ -4,7 +4,7 @@
 /** The classes of other modules, such as sockets and streams, extend EventEmitter, or are plain data, like fs.Stats. */
 const MODULES = ['events', 'crypto', 'net', 'string_decoder', 'util', 'vm', 'async_hooks']
 
-/** True for the prototype of a class with this name that such a module exports. */
+/** True for the prototype of a class with this name that one of Node's `MODULES` exports. */
 export function isNodeClass(name: string, prototype: object): boolean {
   return MODULES.some(module => {
     const exports = process.getBuiltinModule(`node:${module}`) as Record<string, { prototype?: object } | undefined>

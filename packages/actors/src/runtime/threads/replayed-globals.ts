@@ -34,17 +34,20 @@ const TEMPORAL_CLOCKS = Object.entries({
   plainDateISO: 'toPlainDate',
   plainTimeISO: 'toPlainTime',
 })
-/** These are not replayed: a library may fill a pool with them, and would then give the same ids to other code again. */
+/**
+ * The sources of random bytes are not replayed: a library may pool their bytes, and would then repeat ids to other
+ * code.
+ */
 const BYTE_SOURCES = ['randomBytes', 'randomInt', 'randomFillSync'] as const
 const carrier = { asyncContext }
 
 /** The values of the synchronous call that is running. */
 let ofCall: ReplayedValues | undefined
-/** How many reactions of workflows are under way. Without any, no read pays for a look at the async context. */
+/** How many workflow functions are running. At 0, reads of time and random numbers skip the async context lookup. */
 let reactions = 0
 /** Undoes the last `replaceDate`. */
 let restoreDate: (() => void) | undefined
-/** For each `Date` of other code: the one that replays its time. */
+/** Maps each `Date` constructor of other code to its wrapper that returns replayed time. */
 const replayingDates = new WeakMap<DateConstructor, DateConstructor>()
 
 function current(): ReplayedValues | undefined {
@@ -68,15 +71,15 @@ export const replayedGlobals: ReplayedGlobals = {
   beginReaction() {
     install()
     replaceDate()
-    for (const name of RACES) if (!(REPLACED in Promise[name])) reportRaces(name)
+    for (const name of RACES) if (!(REPLACED in Promise[name])) reportPromiseRaces(name)
     reactions++
     void afterMicrotasks().then(endReaction)
   },
   watchRandomBytes() {
-    reportBytes(crypto, 'getRandomValues')
-    if (BYTE_SOURCES.filter(name => reportBytes(nodeCrypto(), name)).length > 0) updateNamedImports()
+    reportRandomBytes(crypto, 'getRandomValues')
+    if (BYTE_SOURCES.filter(name => reportRandomBytes(nodeCrypto(), name)).length > 0) updateNamedImports()
   },
-  // not `randomBytes`, which would be reported
+  // avoids `randomBytes`, whose use in a workflow would be reported
   newSecret: () => nodeCrypto().generateKeySync('aes', { length: 128 }).export().toString('base64url'),
   hash: text => nodeCrypto().hash('sha256', text),
 }
@@ -100,7 +103,7 @@ function endReaction(): void {
 }
 
 /** Returns true if it has wrapped the function, and false if that is wrapped already. */
-function reportBytes<Name extends string>(owner: Record<Name, AnyFunction>, name: Name): boolean {
+function reportRandomBytes<Name extends string>(owner: Record<Name, AnyFunction>, name: Name): boolean {
   const draw = owner[name]
   if (REPLACED in draw) return false
   return replace(owner, name, function report(...args) {
@@ -122,7 +125,7 @@ function replaceTemporal({ Now, Instant }: TemporalApi): void {
   }
 }
 
-function reportRaces(name: (typeof RACES)[number]): void {
+function reportPromiseRaces(name: (typeof RACES)[number]): void {
   const race = Reflect.get(Promise, name) as (entrants: Iterable<unknown>) => Promise<unknown>
   replace(Promise, name, function (this: PromiseConstructor, entrants: Iterable<unknown>) {
     const result = race.call(this, entrants)
@@ -167,7 +170,7 @@ function replaceDate(): void {
   })
 }
 
-/** It asks for the values at each call, because a module that is loaded meanwhile may keep it. */
+/** Wraps `Date` to return replayed time. It looks the time up at each call, as a module may keep the wrapper. */
 function replayingDate(outer: DateConstructor): DateConstructor {
   const known = outerDates.has(outer) ? outer : replayingDates.get(outer)
   if (known !== undefined) return known

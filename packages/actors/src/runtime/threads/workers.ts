@@ -30,7 +30,7 @@ export interface ThreadPoolOptions {
   readonly url: URL
   /** Workers that have been started ahead. The pool takes them out of this list. */
   readonly workers?: TaskWorker[]
-  /** A worker that may not be needed. The pool's end also ends it, if nobody has taken it. */
+  /** A worker that was started early and may not be needed. If it stays unused, it ends with the pool. */
   readonly early?: EarlyWorker | undefined
   readonly count: number
   readonly resourceLimits: ResourceLimits | undefined

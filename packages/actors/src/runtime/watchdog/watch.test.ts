@@ -168,7 +168,7 @@ test('a successor in the same slot begins anew', () => {
   expect(on.reports).toEqual([0, 0, 1])
 })
 
-test('a thread whose actors would lose state is spared, and counts as blocked until it goes on', () => {
+test('the watchdog does not end a blocked thread whose actors would lose state, and reports it as blocked until it continues', () => {
   const on = new Stage({ sparesState: true })
   on.pulses[1]!.atRiskWord[0] = 1
   on.pass(60_000, [0])

@@ -74,7 +74,7 @@ test('a backup has everything, and overwrites nothing', async () => {
   await withStore(to, expectSample)
 })
 
-test('a backup needs no log, and a copy from it writes nothing beside it', async () => {
+test('a SQLite backup has no write-ahead log, and restoring it does not change the file', async () => {
   const backup = `${from.path}.backup`
   await backupStore(from, backup)
   const before = readFileSync(backup)

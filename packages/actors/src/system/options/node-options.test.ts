@@ -115,7 +115,7 @@ test.each<[Partial<NodeOptions>, number]>([
   [{ join: ['tcp://localhost:4000'] }, 1],
   [{ join: ['tcp://shop.example:4000'], hosts: false }, 1],
   [{ join: ['a', 'b', 'c'], expect: 1 }, 1],
-])('a node with %j founds a cluster only among %i nodes', (options, count) => {
+])('a node with the options %j founds a cluster only once %i nodes are present', (options, count) => {
   expect(nodeSettings({ name: 'a', tls, ...options }, 1, socketsOf).expect).toBe(count)
 })
 
@@ -123,6 +123,6 @@ test.each<Partial<NodeOptions>>([
   { over },
   { join: ['tcp://shop-nodes:4000'], tls },
   { join: ['tcp://1shop:4000'], tls },
-])('options that give no number of nodes need expect: %j', options => {
+])('node options that give no number of nodes need the option expect: %j', options => {
   expect(() => nodeSettings({ name: 'a', ...options }, 1, socketsOf)).toThrow('set expect to more than half')
 })

@@ -49,7 +49,7 @@ test.for([
   { gib: 4, offload: {}, maxThreads: 8, heapMb: 307 },
   { gib: 4, offload: { maxThreads: 2, resourceLimits: { stackSizeMb: 8 } }, maxThreads: 2, heapMb: 1_228 },
   { gib: 0.5, offload: { minThreads: 3 }, maxThreads: 3, heapMb: 128 },
-])('the pool of run fits into a container of $gib GiB with $offload', ({ gib, offload, maxThreads, heapMb }) => {
+])('the thread pool of run() fits into a container of $gib GiB with $offload', ({ gib, offload, maxThreads, heapMb }) => {
   vi.spyOn(process, 'constrainedMemory').mockReturnValue(gib * GIB)
   machine.bytes = 64 * GIB
   expect(checkSystemOptions({ offload }).offload).toMatchObject({
@@ -58,7 +58,7 @@ test.for([
   })
 })
 
-test('the pool of run keeps its threads and heaps outside a container, and with an explicit limit', () => {
+test('the thread pool of run() is not reduced outside a container, or with an explicit limit', () => {
   machine.bytes = GIB
   const unset = { minThreads: 0, maxThreads: undefined, resourceLimits: undefined }
   const limited = { ...unset, resourceLimits: { maxOldGenerationSizeMb: 400 } }

@@ -75,7 +75,7 @@ export class ExitSequence {
   #hasLeft = false
   #endsAt = Infinity
 
-  /** Throws InvalidCall. */
+  /** Validates the options of `leaveOnSignal`. Throws InvalidCall. */
   constructor(system: ExitingSystem, process: ExitingProcess, options: SignalOptions) {
     checkSignalOptions(options)
     this.#system = system

@@ -57,7 +57,7 @@ export class UnheardSignals {
     if (call.kind !== 'receive') return
     // the calls that are made together with a receive may be its rivals, and prove nothing
     void Promise.resolve().then(() => this.#current.add(call))
-    this.#checkEarlier(call.name)
+    this.#checkEarlierReceives(call.name)
   }
 
   /** Notes that the function has made a call, or has ended, upon the latest outcome. */
@@ -74,7 +74,7 @@ export class UnheardSignals {
   }
 
   /** A new receive may wait for ever for the signal that a suspect has taken, so this cannot wait for the run's end. */
-  #checkEarlier(name: string): void {
+  #checkEarlierReceives(name: string): void {
     const suspect = this.#lastByName.get(name)
     this.#lastByName.delete(name)
     // a function that keeps a promise, and uses it twice, has not forgotten it

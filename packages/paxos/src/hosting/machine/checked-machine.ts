@@ -134,7 +134,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#slot = at.slot
     // this code could not load the state, so return the command as a placeholder reply, which never leaves the replica
     if (this.divergence?.kind === 'unreadable') return command
-    if (this.#mustFillEarly()) this.#earlyFill = [at.slot, this.#group.sealFill()]
+    if (this.#mustFillDefaultsEarly()) this.#earlyFill = [at.slot, this.#group.sealFill()]
     if (this.#earlyFill?.[0] === at.slot) this.#group.apply(this.#earlyFill[1], at)
     const reply = this.#timed.apply(command, at)
     if (this.#group.logged.length > 0 && !this.isAuthor && this.reports.wasReported(at.slot)) this.#group.logged = []
@@ -142,11 +142,13 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     return reply
   }
   /** A call that a lost leader has left in the log precedes the next leader's `fill`, and would compute with undefined. */
-  #mustFillEarly(): boolean {
+  #mustFillDefaultsEarly(): boolean {
     if (this.#group.actor.missingDefaults.length === 0 || this.divergence !== undefined) return false
     return this.#expected.length === 0 && this.#earlyFill?.[0] !== this.#slot && this.isTakingOver()
   }
-  /** Called as the replica takes over. Without the init no `fill` has preceded such a call, so its result is discarded. */
+  /**
+   * At a takeover without the init, discards the results of calls that ran before new state fields had their defaults.
+   */
   rejectUnfilledTurns(): void {
     if (this.#group.actor.missingInit === undefined || this.isVerified || this.divergence !== undefined) return
     const reason =

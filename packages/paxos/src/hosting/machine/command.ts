@@ -27,7 +27,7 @@ export type Command =
        * 8 ignores it.
        */
       digest?: string | undefined,
-      /** Set if the caller has chosen the key, which is then remembered for days. 0.8.0 ignores it. */
+      /** Set if the caller has chosen the idempotency key, which is then remembered for days. 0.8.0 ignores it. */
       isChosen?: boolean,
     ]
   /**

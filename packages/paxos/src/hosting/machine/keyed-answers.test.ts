@@ -37,7 +37,7 @@ test('a reply that comes later is there for whoever asks again, until it is forg
   answers.expire(300_001)
   expect([answers.deferredReply(7), answers.get('a')]).toEqual([undefined, undefined])
 })
-test('a chosen key is remembered for 7 days, also in snapshots, and any other for 5 minutes', () => {
+test('an idempotency key that the caller has chosen is remembered for 7 days, also in snapshots, and any other for 5 minutes', () => {
   const WEEK_MS = 7 * 86_400_000
   const before = new KeyedAnswers()
   before.add('chosen', 0, answer(1), 7, 'one', true)
@@ -63,7 +63,7 @@ test('a chosen key is remembered for 7 days, also in snapshots, and any other fo
   ])
   expect([actionAt(WEEK_MS + 1, 'chosen'), answers.stored()]).toEqual(['run', undefined])
 })
-test('a chosen key whose answer finds no room is refused for days, and does not run again', () => {
+test("a caller's idempotency key whose answer is too large to keep is refused for days, and its call does not run again", () => {
   const answers = new KeyedAnswers()
   for (let n = 0; n < 25_000; n++) answers.add(`${n}`, n, answer(1), undefined, undefined, true)
   answers.expire(86_400_000)

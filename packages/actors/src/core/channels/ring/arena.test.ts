@@ -37,7 +37,7 @@ test('blocks of any size lie inside the arena, and never overlap each other or i
   )
 })
 
-test('a block of half the arena fits again after larger ones were refused', () => {
+test('an arena can allocate half its size after it has refused larger blocks', () => {
   const arena = createArenas()[0]!
   for (const bytes of [MEMORY_BYTES / 2 + 1, MEMORY_BYTES, 2 ** 31, 2 ** 31 + 1, 2 ** 32 + 1, Number.MAX_SAFE_INTEGER])
     expect(arena.allocate(bytes), `${bytes} bytes`).toBe(0)

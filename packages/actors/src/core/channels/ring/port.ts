@@ -262,10 +262,10 @@ export class Port implements Way<Wait> {
     if (!this.#isAttached()) return 0
     if (isTry) return this.#seats.waiters(side) + remoteWaits
     if (queue.first !== undefined || remoteWaits > 0 || queue.held !== undefined) return Infinity
-    return this.#reservedForSeniors(side, undefined)
+    return this.#reservedForEarlierWaiters(side, undefined)
   }
   /** Overdue threads never keep all slots, or they would stop the other senders. */
-  #reservedForSeniors(side: Side, arrival: number | undefined): number {
+  #reservedForEarlierWaiters(side: Side, arrival: number | undefined): number {
     const reserved = this.#seats.reservedForSeniors(side, arrival, this.#core.platform.now())
     return reserved === Infinity ? reserved : Math.min(reserved, this.#chan.capacity >> 1)
   }
@@ -274,7 +274,7 @@ export class Port implements Way<Wait> {
     this.#seats.noteTry(queue.side)
   }
 
-  /** Which operations would not have to wait, as the flags of way.ts. */
+  /** Flags (way.ts) for the channel operations that would not block. */
   get readiness(): number {
     const { ring } = this
     const isDrained = ring.isClosed && ring.count === 0
@@ -393,7 +393,7 @@ export class Port implements Way<Wait> {
     let obstacle: Obstacle = 'none'
     for (let waiter = queue.first; waiter !== undefined && this.#isAttached();) {
       const hasRivals = yieldsToSeniors && this.#seats.parkedThreads(side) > 1
-      const reserved = hasRivals ? this.#reservedForSeniors(side, waiter.arrival) : 0
+      const reserved = hasRivals ? this.#reservedForEarlierWaiters(side, waiter.arrival) : 0
       if (reserved === Infinity) return 'behind'
       const outcome = side === SENDERS ? this.#admit(queue, waiter, reserved) : this.#deliver(queue, waiter)
       if (outcome === 'blocked') return obstacle === 'none' ? 'behind' : obstacle

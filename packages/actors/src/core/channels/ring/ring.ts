@@ -79,7 +79,7 @@ export interface Takers {
   readonly takers: number
 }
 
-/** One thread's handle of a segment. The positions in its memory count from `base`. */
+/** One thread's handle of a segment of a shared-memory ring. The positions in its memory count from `base`. */
 class Segment {
   readonly at: number
   readonly firstCell: number

@@ -31,7 +31,7 @@ export interface RingName {
   readonly key: ChannelKey
   readonly capacity: number
 }
-/** What rings need of a thread's record of a channel. */
+/** The part of a thread's record of a channel that the shared-memory rings use. */
 export interface RingEntry extends RingName {
   readonly homeThread: number
   readonly epoch: number

@@ -175,7 +175,10 @@ export class CancellableAsk extends TimerNode implements Asker {
     }
     const receiving = (this.#receiving = result.then(end, () => end()))
   }
-  /** For a cancellation: resolves once a turn that has taken a value has ended. Undefined if it cannot have taken one. */
+  /**
+   * Lets the cancellation of an ask wait for its turn to end, if that has taken a channel value. Undefined if it cannot
+   * have.
+   */
   afterReceived(): Promise<Withdrawal> | undefined {
     if (this.#taken.length === 0 && this.#receiving === undefined) return undefined
     const ended = new Promise<Withdrawal>(resolve => (this.#onEnded = () => resolve('received')))

@@ -33,9 +33,9 @@ export interface ParkedMessages {
   release(key: string): void
 }
 
-/** What a message takes of the heap beyond its size: its slots in a ring that is partly empty. */
+/** The heap overhead of a queued message: its slots in the mailbox's ring buffer, which is partly empty. */
 const SLOTS_HEAP_BYTES = 48
-/** What an ask takes beyond that, even if it is packed: its record, its promise and the code that awaits it. */
+/** The further heap overhead of a queued ask, even if it is packed: its record, its promise and the awaiting code. */
 const ASK_HEAP_BYTES = 512
 /** A smaller mailbox would take more heap if it were packed. */
 const MIN_PACKED_BYTES = 512
@@ -78,7 +78,7 @@ export class Mailbox {
     if (this.#packed !== undefined || (budget.heap > budget.packsAbove && this.#isWorthPacking(head))) {
       ;(this.#packed ??= new PackedMessages(budget, this.#packer)).push(head, from, argument, bytes)
     } else {
-      // As in `#put`, but without the cost of a call.
+      // This repeats the code of `#put` to save a call on the hot path.
       if (this.#length * STRIDE > this.#mask) this.#grow()
       const slots = this.#slots
       const at = (this.#first + this.#length++ * STRIDE) & this.#mask

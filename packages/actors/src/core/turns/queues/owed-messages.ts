@@ -37,20 +37,20 @@ export function isBusy(cell: Cell): boolean {
   const hasWork =
     waitingIn(cell).some(count => count > 0) ||
     (cell.status !== 'waiting' && openTurns(cell).some(turn => !isOfTimer(turn))) ||
-    heldBy(cell) > 0 ||
+    countHeldMessages(cell) > 0 ||
     Boolean(cell.extra?.supervisor?.queuedJobs.length) ||
     cell.extra?.transactions?.isStored === false ||
     cell.extra?.senderFence?.isHolding === true ||
     awaitsPipe(cell)
   return hasWork && hasUsersMessages(cell)
 }
-/** A pipe of `started` does not count, as it may listen for as long as the actor lives. */
+/** True if the actor awaits a piped promise. One from `started` does not count, as it may last as long as the actor. */
 function awaitsPipe(cell: Cell): boolean {
   const work = cell.extra?.pipes?.size ? cell.extra.underWay?.entries.values() : undefined
   return work?.some(one => one.kind === 'piped promise' && !one.isBegunByStarted) === true && !managesOwnWork(cell)
 }
 const isGone = ({ status }: Cell): boolean => status === 'stopping' || status === 'stopped' || status === 'moved'
-/** Also true for the turn of a watch. */
+/** True for the turn of a timer or of a watch. */
 const isOfTimer = ({ head }: Turn): boolean => (head & TIMED) !== 0
 
 const queuesOf = ({ mailbox, extra }: Cell): (Mailbox | undefined)[] => [
@@ -67,10 +67,10 @@ const waitingIn = (cell: Cell): number[] =>
 
 /** How many messages wait at these actors. */
 export const countWaiting = (cells: readonly Cell[]): number =>
-  cells.reduce((sum, cell) => waitingIn(cell).reduce((a, b) => a + b, sum + heldBy(cell)), 0)
+  cells.reduce((sum, cell) => waitingIn(cell).reduce((a, b) => a + b, sum + countHeldMessages(cell)), 0)
 
 /** How many messages a router has taken, and not passed on yet. */
-function heldBy(cell: Cell): number {
+function countHeldMessages(cell: Cell): number {
   const { extra, address, state, status } = cell
   const count = isRouter(cell) && status === 'running' ? traitsOf(address.protocol)?.heldTells : undefined
   return (extra?.parked?.count ?? 0) + (count?.(state as never) ?? 0)
@@ -78,18 +78,18 @@ function heldBy(cell: Cell): number {
 
 export class OwedMessages {
   readonly #cell: Cell
-  /** For each of `queuesOf`: how many of its first entries are owed. */
+  /** For each queue of `queuesOf`: how many of its first entries must be handled before the actor ends. */
   #queued = [0, 0, 0, 0]
-  /** How many of the messages that a router holds are owed, and how many it held at the last look. */
+  /** How many messages held by a router must be handled before it ends, and how many it held at the last check. */
   #held = 0
   #lastHeld = 0
-  /** The turns of the owed messages have serial numbers above the first, up to the last. */
+  /** The turns that a stop waits for have serial numbers above `#firstTurn`, up to `#lastTurn`. */
   #firstTurn = 0
   #lastTurn = 0
   #change: PromiseWithResolvers<void> | undefined = undefined
-  /** Grows while the owed messages become fewer. */
+  /** A counter that grows whenever fewer messages remain that a stop waits for. */
   progress = 0
-  /** Set when the actor stops: how many owed messages it has left. */
+  /** Set when the actor stops: how many of the messages that the stop waited for are left unhandled. */
   #dropped: number | undefined = undefined
 
   constructor(cell: Cell) {
@@ -104,17 +104,17 @@ export class OwedMessages {
     const cell = this.#cell
     this.#queued = waitingIn(cell)
     this.#firstTurn = this.#lastTurn = cell.turns
-    this.#held = this.#lastHeld = heldBy(cell)
+    this.#held = this.#lastHeld = countHeldMessages(cell)
     await this.#until(() => this.#countQueued(4) === 0 && !openTurns(cell).some(turn => this.#isOwed(turn)))
-    // A router may have taken the owed messages only to hold them.
-    this.#held = this.#lastHeld = heldBy(cell)
+    // A router may have dequeued the awaited messages only to hold them, so they still count.
+    this.#held = this.#lastHeld = countHeldMessages(cell)
     await this.#until(() => this.#countHeld() === 0)
     for (const job of cell.extra!.supervisor?.queuedJobs ?? []) {
       await this.#until(() => job.data.outcome !== undefined)
       this.#advance()
     }
   }
-  /** True while the turn of a tell is open that had begun before `handled`, or was owed. */
+  /** True while the turn of a tell is running that a stop must wait for. */
   get hasOpenTell(): boolean {
     return openTurns(this.#cell).some(
       turn =>
@@ -159,7 +159,7 @@ export class OwedMessages {
     this.#dropped = this.unhandled
   }
 
-  /** How many owed messages have not begun. An ask whose caller has stopped waiting does not count. */
+  /** How many of the messages that a stop waits for have not begun. An ask whose caller has given up does not count. */
   get unhandled(): number {
     const cell = this.#cell
     if (isGone(cell)) return this.#dropped ?? 0
@@ -175,14 +175,14 @@ export class OwedMessages {
     return count
   }
 
-  /** Counts the owed entries of the first `queues`. Entries may also leave a queue without a turn, as when it overflows. */
+  /** Counts the awaited messages in the first `queues` queues. Some may have left without a turn, as in an overflow. */
   #countQueued(queues: number): number {
     this.#queued = queuesOf(this.#cell).map((queue, at) => Math.min(this.#queued[at]!, queue?.count ?? 0))
     return this.#queued.slice(0, queues).reduce((sum, count) => sum + count)
   }
-  /** A router passes on the oldest messages first, so each decrease is that of owed ones. */
+  /** Counts the awaited messages that a router still holds. It passes on the oldest first, so those leave first. */
   #countHeld(): number {
-    const held = heldBy(this.#cell)
+    const held = countHeldMessages(this.#cell)
     const passed = Math.min(this.#held, Math.max(0, this.#lastHeld - held))
     this.#lastHeld = held
     if (passed > 0) this.#advance()

@@ -23,7 +23,7 @@ export interface ArgumentPacker {
 const MAX_PACKED_BYTES = 2 ** 28
 const HAS_ARGUMENTS = ONE_ARGUMENT | MANY_ARGUMENTS
 
-/** Where this thread writes a flat record, which is the fastest encoding, and the commonest argument. */
+/** This thread's scratch buffer for encoding a flat record, the commonest argument and the fastest to encode. */
 const flat: Packed = { bytes: new Uint8Array(64 * 1024), start: 0, end: 0 }
 
 class Message {

@@ -39,7 +39,7 @@ test('an authority must be PEM', async () => {
   await expect(connect(`sslrootcert=${encodeURIComponent(import.meta.filename)}`)).rejects.toThrow('has no PEM text')
 })
 
-test('TLS comes first, unless it is disabled', async () => {
+test('a PostgreSQL login tries TLS first, unless it is disabled', async () => {
   server.onLogin = ({ ssl }) => ssl || Promise.reject(sqlError('28000', 'no pg_hba.conf entry'))
   await connect()
   await expect(connect('sslmode=disable')).rejects.toThrow('use TLS')
@@ -53,7 +53,7 @@ test.each([
   ['28P01', 'password authentication failed', [true]],
   ['ECONNRESET', 'read ECONNRESET', [true]],
 ])(
-  'plain text follows only if the server refuses TLS, and the URL does not ask for it: %s %s',
+  'a PostgreSQL login falls back to plain text only if the server refuses TLS, and the URL does not require it: %s %s',
   async (code, text, tried) => {
     server.onLogin = ({ ssl }) => ssl && Promise.reject(sqlError(code, text))
     await connect().catch(() => {})

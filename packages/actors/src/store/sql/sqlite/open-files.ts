@@ -64,7 +64,7 @@ export class OpenFiles {
     if (mtimeNs === this.#modifiedAt) return false
     const before = this.#checkpointed
     try {
-      const now = (this.#checkpointed = this.#readCheckpointed())
+      const now = (this.#checkpointed = this.#readCheckpointState())
       this.#modifiedAt = mtimeNs
       const isCopy = now.origin !== before?.origin && now.origin?.startsWith('at a ') === true
       return isCopy || (before !== undefined && (now.id !== before.id || now.counter < before.counter))
@@ -75,7 +75,7 @@ export class OpenFiles {
     }
   }
 
-  #readCheckpointed(): Checkpointed {
+  #readCheckpointState(): Checkpointed {
     const main = new this.#Database(`${pathToFileURL(this.#files[0]!.path).href}?immutable=1`, { readOnly: true })
     try {
       return main.prepare('select id, counter, origin from store').get() as unknown as Checkpointed

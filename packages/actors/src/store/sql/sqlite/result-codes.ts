@@ -1,7 +1,7 @@
 // The result codes of SQLite, in the errors of `node:sqlite`.
 import { reasonOf } from '../../errors.ts'
 
-/** The primary codes. */
+/** SQLite's primary result codes. */
 export const CODES = {
   error: 1,
   busy: 5,
