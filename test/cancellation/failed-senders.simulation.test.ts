@@ -131,18 +131,20 @@ describe.for([thread(0), thread(1), node('b')])('a channel whose sending gorouti
       await sim.go(call(read, channel), { on }).done
       expect(notes).toEqual([1, 2, 'boom'])
     }))
-  test.for(['after a job', 'before its first job'])('a worker that throws %s does not fail the job queue of the other workers', when =>
-    staged(async sim => {
-      const jobs = sim.channel<number>({ capacity: 4 })
-      const work = (_ctx: GoContext, from: Whole) => (when === 'after a job' ? from.receive().then(throws) : throws())
-      await jobs.send(1)
-      await sim.go(call(work, jobs), { on }).done.catch(() => {})
-      const other = sim.go(call(read, jobs), { on })
-      await sim.sleep(1_000).then(() => jobs.send(2))
-      jobs.close()
-      await other.done
-      expect(notes.slice(-2)).toEqual([2, 'end'])
-    }),
+  test.for(['after a job', 'before its first job'])(
+    'a worker that throws %s does not fail the job queue of the other workers',
+    when =>
+      staged(async sim => {
+        const jobs = sim.channel<number>({ capacity: 4 })
+        const work = (_ctx: GoContext, from: Whole) => (when === 'after a job' ? from.receive().then(throws) : throws())
+        await jobs.send(1)
+        await sim.go(call(work, jobs), { on }).done.catch(() => {})
+        const other = sim.go(call(read, jobs), { on })
+        await sim.sleep(1_000).then(() => jobs.send(2))
+        jobs.close()
+        await other.done
+        expect(notes.slice(-2)).toEqual([2, 'end'])
+      }),
   )
   test('a send makes a failed channel work again', () =>
     staged(async sim => {

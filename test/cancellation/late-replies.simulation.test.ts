@@ -123,60 +123,65 @@ async function poll(
   return counts
 }
 
-describe.for([thread(0), thread(1), node('b')])('a channel value that a cancelled or expired ask has taken, with the handler on %j', on => {
-  test.for([
-    ['abort', 10],
-    ['deadline', 0],
-  ] as const)('is not lost at the %s of a long poll', async ([how, workMs]) => {
-    const { returned, kept, reported } = await poll(on, how, workMs)
-    expect([returned + kept, reported]).toEqual([ROUNDS, 0])
-    expect([returned, kept]).not.toContain(0)
-  })
-  test.for(['poll', 'pollField'] as const)(
-    'returns to its channel from a reply that comes long after the deadline: %s',
-    async handler => {
-      expect(await poll(on, 'deadline', 200, handler)).toEqual({ returned: 0, kept: ROUNDS, reported: 0 })
-    },
-  )
-  test.for(['work', 'passOn'] as const)(
-    'does not return to its channel if the handler has used it, and is reported: %s',
-    async handler => {
-      const { returned, kept, reported } = await poll(on, 'deadline', 200, handler)
-      expect([returned, kept + reported]).toEqual([0, ROUNDS])
-      expect(kept).toBeLessThan(ROUNDS - 5)
-    },
-  )
-  test('stops its producer, if it is the receiver of one and the reply is late', () =>
+describe.for([thread(0), thread(1), node('b')])(
+  'a channel value that a cancelled or expired ask has taken, with the handler on %j',
+  on => {
+    test.for([
+      ['abort', 10],
+      ['deadline', 0],
+    ] as const)('is not lost at the %s of a long poll', async ([how, workMs]) => {
+      const { returned, kept, reported } = await poll(on, how, workMs)
+      expect([returned + kept, reported]).toEqual([ROUNDS, 0])
+      expect([returned, kept]).not.toContain(0)
+    })
+    test.for(['poll', 'pollField'] as const)(
+      'returns to its channel from a reply that comes long after the deadline: %s',
+      async handler => {
+        expect(await poll(on, 'deadline', 200, handler)).toEqual({ returned: 0, kept: ROUNDS, reported: 0 })
+      },
+    )
+    test.for(['work', 'passOn'] as const)(
+      'does not return to its channel if the handler has used it, and is reported: %s',
+      async handler => {
+        const { returned, kept, reported } = await poll(on, 'deadline', 200, handler)
+        expect([returned, kept + reported]).toEqual([0, ROUNDS])
+        expect(kept).toBeLessThan(ROUNDS - 5)
+      },
+    )
+    test('stops its producer, if it is the receiver of one and the reply is late', () =>
+      simulateNodes(
+        1,
+        async cluster => {
+          const sim = cluster.system('a')
+          pause = ms => sim.sleep(ms)
+          const ref = await sim.spawn(inbox, sim.channel<number>(), { on })
+          await expect(ref.with({ deadline: 100 }).ask.stream(200)).rejects.toThrow('no reply')
+          expect(producers).toBe(1)
+          await sim.sleep(500)
+          expect(producers).toBe(0)
+        },
+        { nodes: 2, threads: 1 },
+      ))
+  },
+)
+
+test.for([thread(1), node('b', 1)])(
+  'a channel value in a reply returns to its channel if the caller was stopped, with the handler on %j',
+  on =>
     simulateNodes(
       1,
       async cluster => {
         const sim = cluster.system('a')
         pause = ms => sim.sleep(ms)
-        const ref = await sim.spawn(inbox, sim.channel<number>(), { on })
-        await expect(ref.with({ deadline: 100 }).ask.stream(200)).rejects.toThrow('no reply')
-        expect(producers).toBe(1)
-        await sim.sleep(500)
-        expect(producers).toBe(0)
+        const values = sim.channel<number>({ capacity: 1 })
+        const task = sim.go(poller(await sim.spawn(inbox, values, { on })))
+        await values.send(7)
+        await sim.sleep(300)
+        await task.stop()
+        expect((await values.receive({ deadline: 2_000 })).value).toBe(7)
       },
       { nodes: 2, threads: 1 },
-    ))
-})
-
-test.for([thread(1), node('b', 1)])('a channel value in a reply returns to its channel if the caller was stopped, with the handler on %j', on =>
-  simulateNodes(
-    1,
-    async cluster => {
-      const sim = cluster.system('a')
-      pause = ms => sim.sleep(ms)
-      const values = sim.channel<number>({ capacity: 1 })
-      const task = sim.go(poller(await sim.spawn(inbox, values, { on })))
-      await values.send(7)
-      await sim.sleep(300)
-      await task.stop()
-      expect((await values.receive({ deadline: 2_000 })).value).toBe(7)
-    },
-    { nodes: 2, threads: 1 },
-  ),
+    ),
 )
 
 describe.for([thread(0), thread(1), node('b')])('after a late reply from %j', on => {

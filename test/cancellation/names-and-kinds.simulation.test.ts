@@ -71,12 +71,14 @@ const HOSTS: Record<string, (sim: Simulation) => Promise<{ ask: { tryAll(): Prom
   available: sim => sim.spawn(available(trier, { durable: false, copies: 1 })),
   pool: sim => sim.spawn(pool(trier, { size: 1 })),
 }
-test.for(Object.entries(HOSTS))('ctx.go requires the option kind with a localName, and requires a localName in the started hook: %s', ([, spawn]) =>
-  staged(async sim => {
-    await (await spawn(sim)).ask.tryAll()
-    await sim.sleep(100)
-    expect([notes, reports]).toEqual([[OF_HOOK, OF_HOOK, ELSEWHERE], []])
-  }),
+test.for(Object.entries(HOSTS))(
+  'ctx.go requires the option kind with a localName, and requires a localName in the started hook: %s',
+  ([, spawn]) =>
+    staged(async sim => {
+      await (await spawn(sim)).ask.tryAll()
+      await sim.sleep(100)
+      expect([notes, reports]).toEqual([[OF_HOOK, OF_HOOK, ELSEWHERE], []])
+    }),
 )
 
 test('ctx.go needs a localName when started runs again after a move', () =>

@@ -107,7 +107,10 @@ async function expectNoLoss(one: Case): Promise<void> {
   await simulateNodes(one.seed, run, { nodes: 4, threads: 1, steps: 5_000_000 }).finally(() => web?.restoreGlobals())
 }
 
-test.for(CASES)('no subscriber of an available actor misses an event at a $change, with $copies copies (seed $seed)', expectNoLoss)
+test.for(CASES)(
+  'no subscriber of an available actor misses an event at a $change, with $copies copies (seed $seed)',
+  expectNoLoss,
+)
 test.for(['join', 'leave'] as const)('a subscription beyond the first 1,000 misses no event at a %s', change =>
   expectNoLoss({ change, copies: 3, seed: 1, hasSharedSubscription: true }),
 )

@@ -97,25 +97,27 @@ test.for([
   ['available', 'sharded'],
   ['sharded', 'available'],
   ['plain', 'replicated'],
-] as const)("a %s subscriber gets the event that a %s publisher emits right after the subscriber's reply or refusal", ([own, other]) =>
-  simulateNodes(
-    1,
-    async cluster => {
-      const a = cluster.system('a')
-      const logs = logsOf(a)
-      const [subscriber, publisher] = [await open(a, own, 'subscriber'), await open(a, other, 'publisher')]
-      await Promise.all([subscriber.ask.heard(), publisher.ask.say()])
-      let expected = 0
-      for (const [at, handler] of (['follow', 'followAfterAwait', 'followAndRefuse'] as const).entries()) {
-        await subscriber.ask[handler](publisher).catch((error: unknown) => expect(error).toBeInstanceOf(Refusal))
-        await publisher.ask.say()
-        await a.sleep(500)
-        expect([handler, await subscriber.ask.heard()]).toEqual([handler, (expected += at + 1)])
-      }
-      expect(logs).toEqual([])
-    },
-    { nodes: 3, threads: 1, latency: 5 },
-  ),
+] as const)(
+  "a %s subscriber gets the event that a %s publisher emits right after the subscriber's reply or refusal",
+  ([own, other]) =>
+    simulateNodes(
+      1,
+      async cluster => {
+        const a = cluster.system('a')
+        const logs = logsOf(a)
+        const [subscriber, publisher] = [await open(a, own, 'subscriber'), await open(a, other, 'publisher')]
+        await Promise.all([subscriber.ask.heard(), publisher.ask.say()])
+        let expected = 0
+        for (const [at, handler] of (['follow', 'followAfterAwait', 'followAndRefuse'] as const).entries()) {
+          await subscriber.ask[handler](publisher).catch((error: unknown) => expect(error).toBeInstanceOf(Refusal))
+          await publisher.ask.say()
+          await a.sleep(500)
+          expect([handler, await subscriber.ask.heard()]).toEqual([handler, (expected += at + 1)])
+        }
+        expect(logs).toEqual([])
+      },
+      { nodes: 3, threads: 1, latency: 5 },
+    ),
 )
 
 test.for(['plain', 'sharded', 'persistent', 'available'] as const)(

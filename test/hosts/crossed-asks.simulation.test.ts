@@ -24,23 +24,25 @@ test.for([
   ['sharded', 3],
   ['persistent', 1],
   ['persistent', 3],
-] as const)('in a cycle of payments among %s keys on %i nodes, one payment fails, and no money is lost', ([host, nodes]) =>
-  simulateNodes(
-    1,
-    async cluster => {
-      sim = cluster.system('a')
-      const accounts = sharded(host === 'sharded' ? account : persistent(account), { name: 'accounts', shards: 8 })
-      const systems = cluster.names.map(name => cluster.system(name).on('fault', () => {}))
-      const [group] = await Promise.all(systems.map(system => system.spawn(accounts)))
-      const keys = ['ann', 'bob', 'cid', 'dan']
-      const balances = (): Promise<number[]> => Promise.all(keys.map(key => group!.at(key).ask.deposit(0)))
-      await balances()
-      const payments = await Promise.allSettled(keys.map((key, at) => group!.at(key).ask.pay(keys.at(at - 1)!)))
-      expect(payments.filter(({ status }) => status === 'rejected')).toMatchObject([
-        { reason: { cause: { code: 'ask-cycle' } } },
-      ])
-      expect((await balances()).toSorted((a, b) => a - b)).toEqual([90, 100, 100, 110])
-    },
-    { nodes, latency: 2 },
-  ),
+] as const)(
+  'in a cycle of payments among %s keys on %i nodes, one payment fails, and no money is lost',
+  ([host, nodes]) =>
+    simulateNodes(
+      1,
+      async cluster => {
+        sim = cluster.system('a')
+        const accounts = sharded(host === 'sharded' ? account : persistent(account), { name: 'accounts', shards: 8 })
+        const systems = cluster.names.map(name => cluster.system(name).on('fault', () => {}))
+        const [group] = await Promise.all(systems.map(system => system.spawn(accounts)))
+        const keys = ['ann', 'bob', 'cid', 'dan']
+        const balances = (): Promise<number[]> => Promise.all(keys.map(key => group!.at(key).ask.deposit(0)))
+        await balances()
+        const payments = await Promise.allSettled(keys.map((key, at) => group!.at(key).ask.pay(keys.at(at - 1)!)))
+        expect(payments.filter(({ status }) => status === 'rejected')).toMatchObject([
+          { reason: { cause: { code: 'ask-cycle' } } },
+        ])
+        expect((await balances()).toSorted((a, b) => a - b)).toEqual([90, 100, 100, 110])
+      },
+      { nodes, latency: 2 },
+    ),
 )

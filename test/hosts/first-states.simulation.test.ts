@@ -47,16 +47,19 @@ const PAIRS: Record<string, (spawn: (what: unknown) => Promise<any>) => Promise<
   wrapped: (spawn, cart = passing(cartOf())) => Promise.all([spawn(cart), spawn(cart)]),
   pool: spawn => spawn(pool(cartOf(), { size: 2 })).then(ref => [ref, ref]),
 }
-test.for(Object.entries(PAIRS))('an object that state() returns to several actors is copied for each: %s', async ([, pair]) => {
-  const warnings = await warningsOf(async spawn => {
-    const refs = await pair(spawn)
-    expect(await Promise.all(refs.map(ref => ref.ask.add('pear')))).toEqual([
-      [1, 1],
-      [1, 1],
-    ])
-  })
-  expect(warnings).toEqual([])
-})
+test.for(Object.entries(PAIRS))(
+  'an object that state() returns to several actors is copied for each: %s',
+  async ([, pair]) => {
+    const warnings = await warningsOf(async spawn => {
+      const refs = await pair(spawn)
+      expect(await Promise.all(refs.map(ref => ref.ask.add('pear')))).toEqual([
+        [1, 1],
+        [1, 1],
+      ])
+    })
+    expect(warnings).toEqual([])
+  },
+)
 
 test('a shared initial state that holds a ref is copied for each actor', async () => {
   await warningsOf(async spawn => {
@@ -72,13 +75,16 @@ const EXTRAS = {
   'frozen object': { limits: Object.freeze({ items: 9 }) },
   'long array': { table: Array.from({ length: 5_000 }, (_, at) => at) },
 }
-test.for(Object.entries(EXTRAS))('the data beside a %s in an initial state is not shared between actors', async ([, more]) => {
-  const warnings = await warningsOf(async spawn => {
-    const cart = cartOf(more)
-    for (const item of 'abc') expect(await (await spawn(cart)).ask.add(item)).toEqual([1, 1])
-  })
-  expect(warnings).toEqual([])
-})
+test.for(Object.entries(EXTRAS))(
+  'the data beside a %s in an initial state is not shared between actors',
+  async ([, more]) => {
+    const warnings = await warningsOf(async spawn => {
+      const cart = cartOf(more)
+      for (const item of 'abc') expect(await (await spawn(cart)).ask.add(item)).toEqual([1, 1])
+    })
+    expect(warnings).toEqual([])
+  },
+)
 
 test('a part of the initial state is copied even if state() begins to share it only after many spawns', () =>
   warningsOf(async spawn => {

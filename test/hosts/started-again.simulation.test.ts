@@ -106,17 +106,19 @@ test('a restart sets the timers of the started hook anew', () =>
     expect(await timersOf(sim, ref)).toEqual([2])
   }))
 
-test.for(WITH_HANDLES)('with %s, each timer handle cancels its own timer after moves, and not an equal one that a handler has set', plan =>
-  simulate(1, async sim => {
-    const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
-    await ref.ask.tickToo()
-    for (const at of [1, 0, 1]) await ref.move(thread(at))
-    expect(await timersOf(sim, ref)).toEqual([2])
-    await ref.ask.cancel('timer')
-    expect(await timersOf(sim, ref)).toEqual([1])
-    await ref.ask.cancel('callTimer')
-    expect(await timersOf(sim, ref)).toEqual([0])
-  }),
+test.for(WITH_HANDLES)(
+  'with %s, each timer handle cancels its own timer after moves, and not an equal one that a handler has set',
+  plan =>
+    simulate(1, async sim => {
+      const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
+      await ref.ask.tickToo()
+      for (const at of [1, 0, 1]) await ref.move(thread(at))
+      expect(await timersOf(sim, ref)).toEqual([2])
+      await ref.ask.cancel('timer')
+      expect(await timersOf(sim, ref)).toEqual([1])
+      await ref.ask.cancel('callTimer')
+      expect(await timersOf(sim, ref)).toEqual([0])
+    }),
 )
 
 test.for([
@@ -124,44 +126,50 @@ test.for([
   ['after', 'late', 1],
   ['cancel, then set', 'tick', 0],
   ['set, then cancel', 'tick', 0],
-] as const)('frequent moves postpone a timer of the started hook only if the hook cancels it: %s', ([plan, what, calls]) =>
-  simulate(1, async sim => {
-    const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
-    const end = sim.now() + 35_100
-    for (let at = 1; sim.now() < end; at++) await Promise.all([ref.move(thread(at % 2)), sim.sleep(700)])
-    expect(await ref.ask.count(what)).toBe(calls)
-  }),
+] as const)(
+  'frequent moves postpone a timer of the started hook only if the hook cancels it: %s',
+  ([plan, what, calls]) =>
+    simulate(1, async sim => {
+      const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
+      const end = sim.now() + 35_100
+      for (let at = 1; sim.now() < end; at++) await Promise.all([ref.move(thread(at % 2)), sim.sleep(700)])
+      expect(await ref.ask.count(what)).toBe(calls)
+    }),
 )
 
 test.for([
   ['after, sooner after a move', [1, 1, 1]],
   ['after, later after a move', [0, 0, 1]],
-] as const)('a timer that the started hook sets again with another delay replaces the earlier one: %s', ([plan, expected]) =>
-  simulateNodes(
-    1,
-    async cluster => {
-      const a = cluster.system('a')
-      const ref = await a.spawn(meter, { plan }, { on: thread(0) })
-      await ref.move(node('b'))
-      const counts: number[] = []
-      for (const ms of [1_000, 30_000, 60_000]) counts.push(await a.sleep(ms).then(() => ref.ask.count('late')))
-      expect(counts).toEqual(expected)
-    },
-    { nodes: 2, threads: 0 },
-  ),
+] as const)(
+  'a timer that the started hook sets again with another delay replaces the earlier one: %s',
+  ([plan, expected]) =>
+    simulateNodes(
+      1,
+      async cluster => {
+        const a = cluster.system('a')
+        const ref = await a.spawn(meter, { plan }, { on: thread(0) })
+        await ref.move(node('b'))
+        const counts: number[] = []
+        for (const ms of [1_000, 30_000, 60_000]) counts.push(await a.sleep(ms).then(() => ref.ask.count('late')))
+        expect(counts).toEqual(expected)
+      },
+      { nodes: 2, threads: 0 },
+    ),
 )
 
 test.for([
   ['set, then cancel that', 'every', 'tick', 40],
   ['after, sooner after a move', 'after', 'late', 2],
-] as const)('a started hook that does "%s" does not affect a timer that a handler has set', ([plan, act, what, calls]) =>
-  simulate(1, async sim => {
-    const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
-    await ref.ask.act(act)
-    await ref.move(thread(1))
-    await sim.sleep(40_500)
-    expect(await ref.ask.count(what)).toBe(calls)
-  }),
+] as const)(
+  'a started hook that does "%s" does not affect a timer that a handler has set',
+  ([plan, act, what, calls]) =>
+    simulate(1, async sim => {
+      const ref = await sim.spawn(meter, { plan }, { on: thread(0) })
+      await ref.ask.act(act)
+      await ref.move(thread(1))
+      await sim.sleep(40_500)
+      expect(await ref.ask.count(what)).toBe(calls)
+    }),
 )
 
 test('a timer that the started hook sets again with other arguments does not replace the earlier one', () =>

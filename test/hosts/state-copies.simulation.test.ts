@@ -173,14 +173,16 @@ test.for([
   ['twice, frozen on top', 'state.pair[1] is the same object as state.pair[0]'],
   ['spread', 'state.total is no longer the getter'],
   ['ordinary dictionary', 'state.words is an ordinary object'],
-] as const)('a persistent turn fails, and is rolled back, if its state would differ after a reload: %s', ([change, text]) =>
-  play(async sim => {
-    sim.on('fault', () => {})
-    const [ref] = await wake(sim, cartWith)
-    await expect(ref.ask.change(change)).rejects.toThrow(text)
-    expect(await ref.ask.fields()).toEqual(Object.keys(newCart()))
-    expect(await ref.ask.add(1)).toEqual([2, false, false])
-  }),
+] as const)(
+  'a persistent turn fails, and is rolled back, if its state would differ after a reload: %s',
+  ([change, text]) =>
+    play(async sim => {
+      sim.on('fault', () => {})
+      const [ref] = await wake(sim, cartWith)
+      await expect(ref.ask.change(change)).rejects.toThrow(text)
+      expect(await ref.ask.fields()).toEqual(Object.keys(newCart()))
+      expect(await ref.ask.add(1)).toEqual([2, false, false])
+    }),
 )
 
 test('a persistent state may refer twice to the same date, ref or frozen object', () =>

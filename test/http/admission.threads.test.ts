@@ -208,34 +208,43 @@ test.each([
   ['sharded', () => sharded(room, { name: 'plain rooms', shards: 1 })],
   ['persistent', () => sharded(persistent(room), { name: 'stored rooms', shards: 1 })],
   ['replicated', () => sharded(replicated(room, { replicas: 1, durable: false }), { name: 'safe rooms', shards: 1 })],
-])("a door's enter check reflects a member's join and removal at once, also for the repeat of an answered call: %s", async (_, host) => {
-  const group = await system.spawn(host())
-  const { post, bob } = openRooms(group)
-  const repeat = async (): Promise<number> =>
-    (await post('room/a/say', { cookie: 'bob', 'idempotency-key': 'k' })).status
-  await expect(bob.room.at('a').ask.say()).rejects.toMatchObject({ status: 403, message: 'members only', ran: 'no' })
-  expect(await repeat()).toBe(403)
-  await bob.lobby.at('a').ask.join()
-  expect([await repeat(), await repeat()]).toEqual([200, 200])
-  await group.at('a').ask.remove('bob')
-  expect([await repeat(), await group.at('a').ask.callers()]).toEqual([403, ['bob']])
-})
+])(
+  "a door's enter check reflects a member's join and removal at once, also for the repeat of an answered call: %s",
+  async (_, host) => {
+    const group = await system.spawn(host())
+    const { post, bob } = openRooms(group)
+    const repeat = async (): Promise<number> =>
+      (await post('room/a/say', { cookie: 'bob', 'idempotency-key': 'k' })).status
+    await expect(bob.room.at('a').ask.say()).rejects.toMatchObject({ status: 403, message: 'members only', ran: 'no' })
+    expect(await repeat()).toBe(403)
+    await bob.lobby.at('a').ask.join()
+    expect([await repeat(), await repeat()]).toEqual([200, 200])
+    await group.at('a').ask.remove('bob')
+    expect([await repeat(), await group.at('a').ask.callers()]).toEqual([403, ['bob']])
+  },
+)
 
-test.each(['pool', 'singleton', 'available everywhere'])("a door's enter check refuses the next read after a ban: %s", async host => {
-  const spawned = (await system.spawn(HOSTS[host] as typeof banning)) as Room | Keyed<typeof banning>
-  const ref = 'ask' in spawned ? spawned : spawned.at('a')
-  const { members } = client(gateway(system, doorsTo(ref), { identify: () => user('bob') }))
-  // the second read of an available actor has a session token
-  for (const _ of [1, 2]) expect(await members.ask.secret()).toMatchObject({ banned: [] })
-  await ref.ask.ban('bob')
-  await expect(members.ask.secret()).rejects.toMatchObject({ status: 403 })
-})
+test.each(['pool', 'singleton', 'available everywhere'])(
+  "a door's enter check refuses the next read after a ban: %s",
+  async host => {
+    const spawned = (await system.spawn(HOSTS[host] as typeof banning)) as Room | Keyed<typeof banning>
+    const ref = 'ask' in spawned ? spawned : spawned.at('a')
+    const { members } = client(gateway(system, doorsTo(ref), { identify: () => user('bob') }))
+    // the second read of an available actor has a session token
+    for (const _ of [1, 2]) expect(await members.ask.secret()).toMatchObject({ banned: [] })
+    await ref.ask.ban('bob')
+    await expect(members.ask.secret()).rejects.toMatchObject({ status: 403 })
+  },
+)
 
-test.each(['isMember', 'member'] as const)("a door's enter check that returns false or null refuses the call: %s", async enter => {
-  const { post } = openRooms(rooms, enter as 'isMember')
-  const statuses = ['ann', 'bob'].map(async cookie => (await post('room/boolean/say', { cookie })).status)
-  expect(await Promise.all(statuses)).toEqual([200, 403])
-})
+test.each(['isMember', 'member'] as const)(
+  "a door's enter check that returns false or null refuses the call: %s",
+  async enter => {
+    const { post } = openRooms(rooms, enter as 'isMember')
+    const statuses = ['ann', 'bob'].map(async cookie => (await post('room/boolean/say', { cookie })).status)
+    expect(await Promise.all(statuses)).toEqual([200, 403])
+  },
+)
 
 test('the types refuse an enter check that returns undefined for a non-member', () => {
   // @ts-expect-error -- undefined admits

@@ -72,12 +72,15 @@ test.for(CASES)('the search notices that %s', async ([rule, check, falsify]) => 
   expect(rulesBrokenIn(history)).toContain(rule)
 })
 
-test.for([true, false])('the random search detects whether cleanup after a stop runs in ctx.shield: %s', async isShielded => {
-  const guarded: Step = { do: 'finally', cleanup: 'send', isShielded, body: [{ do: 'sleep', ms: 900 }] }
-  const history = await execute(programOf({ do: 'go', isAwaited: false, stopAfter: 100, body: [guarded] }))
-  const { isAfterStop } = history.spans.find(({ kind }) => kind === 'cleanup')!
-  expect([isAfterStop, history.refusalWarnings, history.violations]).toEqual([!isShielded, Number(!isShielded), []])
-})
+test.for([true, false])(
+  'the random search detects whether cleanup after a stop runs in ctx.shield: %s',
+  async isShielded => {
+    const guarded: Step = { do: 'finally', cleanup: 'send', isShielded, body: [{ do: 'sleep', ms: 900 }] }
+    const history = await execute(programOf({ do: 'go', isAwaited: false, stopAfter: 100, body: [guarded] }))
+    const { isAfterStop } = history.spans.find(({ kind }) => kind === 'cleanup')!
+    expect([isAfterStop, history.refusalWarnings, history.violations]).toEqual([!isShielded, Number(!isShielded), []])
+  },
+)
 
 test('the search prints the smallest part of a program that hangs', async () => {
   const program = programOf(group({ do: 'send' }), group({ do: 'sleep', ms: 20 }, locked(group(locked()))))

@@ -37,23 +37,26 @@ export const scheduler = behavior(import.meta, {
 const SEEDS = 25
 const HOPS = 12
 
-test.each(['stay', 'stop', 'have moved'])('a close waits for a tell that is passed along quick actors that %s', async kind => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    await simulate(
-      seed,
-      async sim => {
-        const relays = []
-        for (let n = 0; n < HOPS; n++) relays.push(await sim.spawn(relay, undefined, { on: thread(1 + (n % 3)) }))
-        if (kind === 'have moved') for (const [n, ref] of relays.entries()) await ref.move(thread(1 + ((n + 1) % 3)))
-        handled = 0
-        relays[0]!.tell.pass(relays.slice(1), kind === 'stop')
-        await sim.close()
-        expect(handled).toBe(HOPS)
-      },
-      { threads: 3 },
-    )
-  }
-})
+test.each(['stay', 'stop', 'have moved'])(
+  'a close waits for a tell that is passed along quick actors that %s',
+  async kind => {
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      await simulate(
+        seed,
+        async sim => {
+          const relays = []
+          for (let n = 0; n < HOPS; n++) relays.push(await sim.spawn(relay, undefined, { on: thread(1 + (n % 3)) }))
+          if (kind === 'have moved') for (const [n, ref] of relays.entries()) await ref.move(thread(1 + ((n + 1) % 3)))
+          handled = 0
+          relays[0]!.tell.pass(relays.slice(1), kind === 'stop')
+          await sim.close()
+          expect(handled).toBe(HOPS)
+        },
+        { threads: 3 },
+      )
+    }
+  },
+)
 
 test('an idle system closes in a few round trips', async () => {
   let totalMs = 0

@@ -30,7 +30,9 @@ async function expectRulesKept(program: Program): Promise<void> {
   expect(rule && (await explain(program, rule))).toBeUndefined()
 }
 
-test.for(KNOWN_PROGRAMS)('the recorded program $seed keeps the rules of stopping and cancellation', program => expectRulesKept(program))
+test.for(KNOWN_PROGRAMS)('the recorded program $seed keeps the rules of stopping and cancellation', program =>
+  expectRulesKept(program),
+)
 
 test.for([...seedsFrom(1, SEEDS)])('the random program of seed %i keeps the rules of stopping and cancellation', seed =>
   expectRulesKept(generate(seed)),

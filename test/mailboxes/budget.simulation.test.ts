@@ -47,21 +47,23 @@ describe.each<[string, (sim: Simulation) => Promise<Sink>]>([
     },
   ],
 ])('an actor %s', (_where, spawn) => {
-  test.each(['a plain loop', 'a loop with pauses'])('gets every message that %s has sent before tell throws for a full mailbox', how =>
-    run(async sim => {
-      const to = await spawn(sim)
-      const other = await sim.spawn(sink, undefined, { on: thread(0) })
-      const release = await hold(sim, to)
-      const sent = await flood(to, MANY, how === 'a plain loop' ? undefined : () => sim.sleep(30))
-      expect(sent).toBeGreaterThan(700)
-      expect(sent).toBeLessThan(2_200)
-      await expect(to.ask.tally()).rejects.toMatchObject({ code: 'mailbox-full', ran: 'no' })
-      expect(await other.ask.tally()).toEqual({ taken: 0, inOrder: true })
-      release()
-      await to.ready()
-      expect(await patient(to).ask.tally()).toEqual({ taken: sent, inOrder: true })
-      expect(usedShare(sim)).toBeLessThan(0.02)
-    }),
+  test.each(['a plain loop', 'a loop with pauses'])(
+    'gets every message that %s has sent before tell throws for a full mailbox',
+    how =>
+      run(async sim => {
+        const to = await spawn(sim)
+        const other = await sim.spawn(sink, undefined, { on: thread(0) })
+        const release = await hold(sim, to)
+        const sent = await flood(to, MANY, how === 'a plain loop' ? undefined : () => sim.sleep(30))
+        expect(sent).toBeGreaterThan(700)
+        expect(sent).toBeLessThan(2_200)
+        await expect(to.ask.tally()).rejects.toMatchObject({ code: 'mailbox-full', ran: 'no' })
+        expect(await other.ask.tally()).toEqual({ taken: 0, inOrder: true })
+        release()
+        await to.ready()
+        expect(await patient(to).ask.tally()).toEqual({ taken: sent, inOrder: true })
+        expect(usedShare(sim)).toBeLessThan(0.02)
+      }),
   )
 })
 
@@ -145,17 +147,19 @@ test.each<[string, (sim: Simulation, next: Sink) => Promise<unknown>]>([
   }),
 )
 
-test.each([false, true])('handlers whose own messages fill the memory budget forward them all, with ready(): %s', isPaced =>
-  run(async sim => {
-    const last = await sim.spawn(sink, undefined, { on: thread(0) })
-    const all = await Promise.all(Array.from({ length: 100 }, () => sim.spawn(stage, last, { on: thread(0) })))
-    let sent = 0
-    expect(() => {
-      for (; sent < MANY; sent++) all[sent % all.length]!.tell.takeSlowly(sent, isPaced, 'x'.repeat(500))
-    }).toThrow(MailboxFull)
-    await sim.sleep(10_000)
-    expect((await last.ask.tally()).taken).toBe(sent)
-  }),
+test.each([false, true])(
+  'handlers whose own messages fill the memory budget forward them all, with ready(): %s',
+  isPaced =>
+    run(async sim => {
+      const last = await sim.spawn(sink, undefined, { on: thread(0) })
+      const all = await Promise.all(Array.from({ length: 100 }, () => sim.spawn(stage, last, { on: thread(0) })))
+      let sent = 0
+      expect(() => {
+        for (; sent < MANY; sent++) all[sent % all.length]!.tell.takeSlowly(sent, isPaced, 'x'.repeat(500))
+      }).toThrow(MailboxFull)
+      await sim.sleep(10_000)
+      expect((await last.ask.tally()).taken).toBe(sent)
+    }),
 )
 
 test('a flood of tells from an actor that has just moved is refused at the memory budget, and no accepted one is lost', () =>
@@ -169,31 +173,33 @@ test('a flood of tells from an actor that has just moved is refused at the memor
     expect(await from.ask.tallyOf(to)).toEqual({ taken: sent, inOrder: true })
   }))
 
-test.each([0, 1])('a backlog that is serialized outside the heap on thread %i keeps its values, refs, channels and senders, also in a move', on =>
-  run(async sim => {
-    const to = await sim.spawn(sink, undefined, { on: thread(on) })
-    const from = await sim.spawn(source, undefined, { on: thread(on) })
-    const release = await hold(sim, to)
-    expect(await flood(to, 600)).toBe(600)
-    const cyclic = { bytes: new Uint8Array(70_000).fill(7), at: new Date(5), self: {} }
-    cyclic.self = cyclic
-    const values = [undefined, -0, 1n << 70n, '\ufeffa', cyclic, new Map([[1, new Set([2])]]), new RangeError('no')]
-    for (const value of values) to.tell.keep(value)
-    to.tell.keep({ from })
-    const answers = sim.channel<number>({ capacity: 1 })
-    to.tell.answer(answers, 42)
-    await from.ask.sign(to)
-    const moved = patient(to).move(thread(2))
-    await sim.sleep(100)
-    release()
-    await moved
-    expect((await answers.receive()).value).toBe(42)
-    const kept = await to.ask.values()
-    expect(kept.slice(0, -2)).toEqual(values)
-    expect([(kept.at(-2) as { from: Sink }).from.id, kept.at(-1)]).toEqual([from.id, from.id])
-    expect(await to.ask.tally()).toEqual({ taken: 600, inOrder: true })
-    expect(usedShare(sim)).toBeLessThan(0.02)
-  }),
+test.each([0, 1])(
+  'a backlog that is serialized outside the heap on thread %i keeps its values, refs, channels and senders, also in a move',
+  on =>
+    run(async sim => {
+      const to = await sim.spawn(sink, undefined, { on: thread(on) })
+      const from = await sim.spawn(source, undefined, { on: thread(on) })
+      const release = await hold(sim, to)
+      expect(await flood(to, 600)).toBe(600)
+      const cyclic = { bytes: new Uint8Array(70_000).fill(7), at: new Date(5), self: {} }
+      cyclic.self = cyclic
+      const values = [undefined, -0, 1n << 70n, '\ufeffa', cyclic, new Map([[1, new Set([2])]]), new RangeError('no')]
+      for (const value of values) to.tell.keep(value)
+      to.tell.keep({ from })
+      const answers = sim.channel<number>({ capacity: 1 })
+      to.tell.answer(answers, 42)
+      await from.ask.sign(to)
+      const moved = patient(to).move(thread(2))
+      await sim.sleep(100)
+      release()
+      await moved
+      expect((await answers.receive()).value).toBe(42)
+      const kept = await to.ask.values()
+      expect(kept.slice(0, -2)).toEqual(values)
+      expect([(kept.at(-2) as { from: Sink }).from.id, kept.at(-1)]).toEqual([from.id, from.id])
+      expect(await to.ask.tally()).toEqual({ taken: 600, inOrder: true })
+      expect(usedShare(sim)).toBeLessThan(0.02)
+    }),
 )
 
 test.each(['its actor stops', 'its thread is lost'])('the memory of a backlog is free again when %s', how =>

@@ -212,16 +212,18 @@ test.for<Way>([
   'with a channel',
   'with its result',
   'with its mailbox',
-])('a move duplicates no service goroutine of the started hook, and leaves the goroutines of handlers running: %s', way =>
-  onNodes(async (a, _b, reports) => {
-    const ref = await a.spawn(starter, way)
-    for (const name of ['b', 'c']) {
-      await ref.ask.go()
-      await ref.move(node(name))
-    }
-    await a.sleep(11_000)
-    expect({ loops, reports }).toEqual({ loops: 3, reports: [] })
-  }),
+])(
+  'a move duplicates no service goroutine of the started hook, and leaves the goroutines of handlers running: %s',
+  way =>
+    onNodes(async (a, _b, reports) => {
+      const ref = await a.spawn(starter, way)
+      for (const name of ['b', 'c']) {
+        await ref.ask.go()
+        await ref.move(node(name))
+      }
+      await a.sleep(11_000)
+      expect({ loops, reports }).toEqual({ loops: 3, reports: [] })
+    }),
 )
 
 test.for(

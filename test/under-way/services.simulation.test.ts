@@ -200,13 +200,15 @@ const OWN_VALUES: Record<string, (system: Simulation) => unknown> = {
 }
 const goroutineThatWaits = goroutine(import.meta, 'waits', (_, quit: Receiver<void>) => quit.receive())
 
-test.for(Object.entries(OWN_VALUES))('a service goroutine with %s among its arguments moves with its actor', ([, create]) =>
-  staged(1, async stage => {
-    const ref = await spawnWorker(stage, { style: 'heeds its signal', extra: await create(stage.a) })
-    await DISTURBANCES['moves']![1](stage, ref)
-    await stage.a.sleep(2 * JOB_MS)
-    expect([starts, running, stage.reports]).toEqual([6, 1, []])
-  }),
+test.for(Object.entries(OWN_VALUES))(
+  'a service goroutine with %s among its arguments moves with its actor',
+  ([, create]) =>
+    staged(1, async stage => {
+      const ref = await spawnWorker(stage, { style: 'heeds its signal', extra: await create(stage.a) })
+      await DISTURBANCES['moves']![1](stage, ref)
+      await stage.a.sleep(2 * JOB_MS)
+      expect([starts, running, stage.reports]).toEqual([6, 1, []])
+    }),
 )
 
 test.for(Object.entries(DISTURBANCES))(

@@ -103,24 +103,26 @@ test.each([
   ['randomBytes', () => randomBytes(4)],
   ['randomInt', () => randomInt(9)],
   ['getRandomValues', () => crypto.getRandomValues(new Uint8Array(4))],
-])('%s in a workflow function makes the run stuck before a step gets the value, and is allowed inside a step', (name, source) =>
-  inWorld(async world => {
-    const used: unknown[] = []
-    deployed.job = async ctx => {
-      await ctx.step('draw', () => void source())
-      const value = source()
-      await ctx.step('use', () => void used.push(value))
-    }
-    await world.run().ask.start()
-    await world.reach(isStuck)
-    await world.sleep(120_000)
-    const { status, why, finished } = await world.run().ask.status()
-    expect([status, finished, used]).toEqual(['stuck', 1, []])
-    expect(why).toContain(`crypto.${name}() at ${import.meta.filename}:`)
-    await world.run().ask.resume()
-    await world.run().ask.result()
-    expect(used).toHaveLength(1)
-  }),
+])(
+  '%s in a workflow function makes the run stuck before a step gets the value, and is allowed inside a step',
+  (name, source) =>
+    inWorld(async world => {
+      const used: unknown[] = []
+      deployed.job = async ctx => {
+        await ctx.step('draw', () => void source())
+        const value = source()
+        await ctx.step('use', () => void used.push(value))
+      }
+      await world.run().ask.start()
+      await world.reach(isStuck)
+      await world.sleep(120_000)
+      const { status, why, finished } = await world.run().ask.status()
+      expect([status, finished, used]).toEqual(['stuck', 1, []])
+      expect(why).toContain(`crypto.${name}() at ${import.meta.filename}:`)
+      await world.run().ask.resume()
+      await world.run().ask.result()
+      expect(used).toHaveLength(1)
+    }),
 )
 
 test('a workflow run that returns random bytes gets stuck', () =>

@@ -456,61 +456,64 @@ describe.each([1, 3])('a field that new code adds to state(), with %i replicas',
   })
 })
 
-describe.each([1, 3])('when new code adds a field to state(), and the stored data lacks the init argument, an actor with %i replicas', replicas => {
-  interface Init {
-    readonly rates: { readonly fee: number }
-    readonly isGold?: boolean
-  }
-  /** Snapshots have no init of this size, as those of 0.8.0 have none at all. */
-  const INIT = { rates: { fee: 5 }, notes: 'x'.repeat(70_000) }
-  const charge = (ctx: Context<{ fees: number }>): number => (ctx.state.fees += 1)
-  const withState = (more: (init: Init) => object): AnyBehavior =>
-    bank({ charge }, { state: (init: Init) => ({ balance: init.rates.fee, history: [], ...more(init) }) })
-  const [BEFORE, AFTER] = [withState(() => ({})), withState(({ rates }) => ({ fees: rates.fee }))]
-  function closed(code: AnyBehavior): DrivenGroup {
-    const group = new DrivenGroup(system, replicas)
-    group.start(code)
-    group.open(INIT)
-    group.ask('deposit', 100)
-    group.wait(2_000)
-    group.close()
-    // as a compaction does, which drops the entry of the spawn
-    for (const [member, disk] of group.disks) {
-      const snapshot = disk.snapshot!
-      group.disks.set(member, stored(disk, { do: 'snapshot', snapshot, first: snapshot.slot + 1 }))
+describe.each([1, 3])(
+  'when new code adds a field to state(), and the stored data lacks the init argument, an actor with %i replicas',
+  replicas => {
+    interface Init {
+      readonly rates: { readonly fee: number }
+      readonly isGold?: boolean
     }
-    return group
-  }
+    /** Snapshots have no init of this size, as those of 0.8.0 have none at all. */
+    const INIT = { rates: { fee: 5 }, notes: 'x'.repeat(70_000) }
+    const charge = (ctx: Context<{ fees: number }>): number => (ctx.state.fees += 1)
+    const withState = (more: (init: Init) => object): AnyBehavior =>
+      bank({ charge }, { state: (init: Init) => ({ balance: init.rates.fee, history: [], ...more(init) }) })
+    const [BEFORE, AFTER] = [withState(() => ({})), withState(({ rates }) => ({ fees: rates.fee }))]
+    function closed(code: AnyBehavior): DrivenGroup {
+      const group = new DrivenGroup(system, replicas)
+      group.start(code)
+      group.open(INIT)
+      group.ask('deposit', 100)
+      group.wait(2_000)
+      group.close()
+      // as a compaction does, which drops the entry of the spawn
+      for (const [member, disk] of group.disks) {
+        const snapshot = disk.snapshot!
+        group.disks.set(member, stored(disk, { do: 'snapshot', snapshot, first: snapshot.slot + 1 }))
+      }
+      return group
+    }
 
-  test('refuses asks, and holds tells and timers, until a spawn brings the init', () => {
-    const group = closed(BEFORE)
-    group.start(AFTER)
-    expect(() => group.ask('charge')).toThrow(refusal(/lacks state.fees.* Spawn it again with its init/))
-    expect(() => group.tell('charge')).toThrow('the group has not answered')
-    expect([group.acting.size, group.logged]).toEqual([0, [expect.stringMatching(/^warn .*state.fees/)]])
-    group.open(INIT)
-    expect([group.ask('charge'), group.read('balance'), group.acting.size]).toEqual([6, 105, 1])
-  })
-  test.runIf(replicas > 1)('does not run a call that a lost leader of the old code has left undecided', () => {
-    const group = closed(BEFORE)
-    group.start(BEFORE)
-    group.ask('deposit', 1)
-    const [old, followers] = [group.leader!, group.followers]
-    for (const member of followers) {
-      group.close([member])
-      group.start(AFTER, [member])
-      group.wait(3_000)
-    }
-    group.network = (from, _to, message) => {
-      if (from === old && message.kind === 'accept' && message.entries.length > 0) group.kill([old])
-      return [0.2]
-    }
-    expect(() => group.ask('charge')).toThrow(/calls of the old code are unfinished. Start that code/)
-  })
-  test('does not wait for the init if no field is new', () => {
-    const code = bank({}, { state: ({ isGold }: Init) => ({ balance: 0, ...(isGold && { perks: [] }) }) })
-    const group = closed(code)
-    group.start(code)
-    expect([group.ask('deposit', 1), group.acting.size, group.logged]).toEqual([101, 1, []])
-  })
-})
+    test('refuses asks, and holds tells and timers, until a spawn brings the init', () => {
+      const group = closed(BEFORE)
+      group.start(AFTER)
+      expect(() => group.ask('charge')).toThrow(refusal(/lacks state.fees.* Spawn it again with its init/))
+      expect(() => group.tell('charge')).toThrow('the group has not answered')
+      expect([group.acting.size, group.logged]).toEqual([0, [expect.stringMatching(/^warn .*state.fees/)]])
+      group.open(INIT)
+      expect([group.ask('charge'), group.read('balance'), group.acting.size]).toEqual([6, 105, 1])
+    })
+    test.runIf(replicas > 1)('does not run a call that a lost leader of the old code has left undecided', () => {
+      const group = closed(BEFORE)
+      group.start(BEFORE)
+      group.ask('deposit', 1)
+      const [old, followers] = [group.leader!, group.followers]
+      for (const member of followers) {
+        group.close([member])
+        group.start(AFTER, [member])
+        group.wait(3_000)
+      }
+      group.network = (from, _to, message) => {
+        if (from === old && message.kind === 'accept' && message.entries.length > 0) group.kill([old])
+        return [0.2]
+      }
+      expect(() => group.ask('charge')).toThrow(/calls of the old code are unfinished. Start that code/)
+    })
+    test('does not wait for the init if no field is new', () => {
+      const code = bank({}, { state: ({ isGold }: Init) => ({ balance: 0, ...(isGold && { perks: [] }) }) })
+      const group = closed(code)
+      group.start(code)
+      expect([group.ask('deposit', 1), group.acting.size, group.logged]).toEqual([101, 1, []])
+    })
+  },
+)

@@ -55,7 +55,9 @@ export function pathOfKey(group: string, key: string): string {
     return group + exact
   return `${group}/${encodeKey(key)}${isFragile ? exact : ''}`
 }
-/** A longer key is sent only once, as proxies limit the length of a URL. */
+/**
+ * An actor key that is longer goes only into the query, and not also into the path, as proxies limit a URL's length.
+ */
 const MAX_REPEATED_KEY_LENGTH = 2_000
 
 /** Appends a name to the path of an actor. Both may have a query. */

@@ -87,7 +87,7 @@ function isOfKind(value: unknown, kind: keyof typeof WANTED): boolean {
 
 const namesIn = (rules: object): readonly string[] => (Array.isArray(rules) ? rules : Object.keys(rules))
 
-/** `wanted` completes the sentence "it must be". */
+/** Builds the error for an invalid option. `wanted` completes the sentence "it must be". */
 export function invalidOption(call: string, name: string, value: unknown, wanted: string): InvalidCall {
   return new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be ${wanted}`)
 }

@@ -20,10 +20,10 @@ const THREAD_IDS = 4096
 const MARKS = 4096
 /** The bits of a backlog mark that identify its actor among those with the same slot. 0 if several share the slot. */
 const TAG = ~0xffff
-/** In place of a thread's KiB: the thread has ended, and may publish nothing more. */
+/** Stored in place of a thread's used KiB once the thread has ended, so that it can publish nothing more. */
 const ENDED = -1
 
-/** An actor's pressure. One that feeds a backlog has called an actor that has or feeds one. */
+/** The levels of an actor's backpressure. It feeds a backlog if it has called an actor that has or feeds one. */
 export const [NO_BACKLOG, FEEDS_BACKLOG, HAS_BACKLOG] = [0, 1, 2]
 
 // The shared words. A mark holds a tag, a pressure times THREAD_IDS, and the id of the thread that has set it.
@@ -88,7 +88,7 @@ export class MessageBudget {
       seen = Atomics.compareExchange(words, THREAD_COUNT, seen, this.#thread + 1)
     this.measure()
   }
-  /** Gives back all that a thread of this process has held, which has ended or is lost. */
+  /** Frees the share of the memory budget that an ended or lost thread of this process has held. */
   release(thread: number): void {
     Atomics.store(this.words, THREADS_AT + thread * THREAD_WORDS + USED_KIB, ENDED)
     this.measure()
@@ -129,7 +129,10 @@ export class MessageBudget {
     const hasEnded = Atomics.load(this.words, THREADS_AT + (mark % THREAD_IDS) * THREAD_WORDS + USED_KIB) === ENDED
     return hasEnded ? NO_BACKLOG : Math.floor(mark / THREAD_IDS)
   }
-  /** True if other nodes must keep their messages for a thread of this process. They cannot see the marks. */
+  /**
+   * True if other nodes must hold back their messages for a thread of this process. They cannot see single actors'
+   * backlogs.
+   */
   isClosedTo(thread: number): boolean {
     if (this.words[IS_TIGHT] === 0) return false
     const share = this.measure()

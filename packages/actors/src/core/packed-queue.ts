@@ -28,7 +28,7 @@ class Chunk<T> {
   readonly bytes: Uint8Array
   readonly words: Int32Array
   readonly objects: (T | undefined)[] = [undefined]
-  /** In words, like all positions in a chunk. */
+  /** How much of the chunk is written, in 32-bit words, like all positions in a chunk. */
   written = 0
   next: Chunk<T> | undefined = undefined
   constructor(size: number) {

@@ -116,7 +116,7 @@ export async function copyDataDirs(by: Sends, folder: string, except: readonly s
 export async function hasActorData(by: Sends, { path, why }: DataCopy['omitted'][number]): Promise<boolean> {
   if (why === FOREIGN_FILE || why === WITHOUT_STORES) return false
   if (!why.startsWith('this node is ')) return true
-  // A host that cannot tell may have data there.
+  // A host that cannot count its data is assumed to have some at the omitted path.
   const counts = [...dataHosts.values()].map(host => host.checkDecommission(by, path).catch(() => 0))
   return (await Promise.all(counts)).some(count => count !== undefined)
 }

@@ -84,7 +84,9 @@ export function stopAsIdle(ctx: Sends): void {
   ;(ctx as unknown as Context).stop()
 }
 
-/** Returns what a message would lose of the calling actor's state. Send both in one value, and use `withShape` on that. */
+/**
+ * Returns the getters and prototypes that copying the caller's state would lose. Send both together, for `withShape`.
+ */
 export function shapeOfOwnState(ctx: Sends): StateShape | undefined {
   return shapeOfState(receiver(ctx).cell!)
 }

@@ -37,7 +37,9 @@ export interface Incoming {
   readonly carrier?: IncomingMessage | undefined
   /** The application's handler of Requests, if the framework or the application has passed it to `fetch`. */
   readonly application?: ((request: Request) => Response | Promise<Response>) | undefined
-  /** The copy that has passed the middleware at the canonical path, if this request has another. `identify` gets it. */
+  /**
+   * The replayed request that has passed the middleware at the canonical path, if this one has another. For `identify`.
+   */
   passed?: Incoming
   /** The async context for an `identify` that runs later, as it may read the caller from an `AsyncLocalStorage`. */
   context?: AsyncResource | undefined

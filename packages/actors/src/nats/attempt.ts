@@ -21,7 +21,7 @@ export class Attempt {
   readonly #inner: BehaviorValue
   readonly #ctx: Context
   readonly #handler: string
-  /** Throws if the state cannot be restored. */
+  /** Rolls back the attempt to handle an event. Throws if the state cannot be restored. */
   readonly #undo: () => void
   #isDecoded = false
   #hasAwaited = false
@@ -33,7 +33,7 @@ export class Attempt {
     this.#undo = ctx[scopeOwner]().extra?.transactions?.savepoint() ?? this.#savepointInMemory()
   }
 
-  /** Returns or throws as the handler does. */
+  /** Runs the event's handler, and returns or throws as that does. */
   run(bytes: Uint8Array): unknown {
     const ctx = this.#ctx
     const event = unseal(ctx as unknown as Sends, { bytes })
@@ -69,7 +69,7 @@ export class Attempt {
       restore?.()
     }
   }
-  /** Returns a function that puts the copy in place of the state, or throws why it cannot. */
+  /** Copies the state. Returns a function that restores the copy, or throws why it cannot. */
   #copyState(): () => void {
     const [inner, ctx, cell] = [this.#inner, inside(this.#ctx), this.#ctx[scopeOwner]()]
     const copy = <T>(value: T): T => cell.core.copyFor(value, cell) as T

@@ -5,7 +5,7 @@ import type { StateStore, StoreBatch } from './contract.ts'
 import { MAX_WRITER_IDLE_MS } from './writers.ts'
 
 export class ConfirmedBatches {
-  /** The latest one of each writer. */
+  /** The latest confirmed batch of each writer. */
   readonly #latest = new Map<string, Pick<StoreBatch, 'number' | 'now'>>()
 
   add({ writer, number, now }: StoreBatch): void {
@@ -15,7 +15,9 @@ export class ConfirmedBatches {
     this.#latest.clear()
   }
 
-  /** Resolves with true if the store lacks one of them. It sends an empty batch, which is not recorded. */
+  /**
+   * Resolves with true if the store has lost a confirmed batch. It checks with an empty batch, which is not recorded.
+   */
   async hasLostAny(store: StateStore, now: number): Promise<boolean> {
     // The store forgets idle writers.
     for (const [writer, batch] of this.#latest) if (now - batch.now > MAX_WRITER_IDLE_MS) this.#latest.delete(writer)

@@ -268,7 +268,7 @@ export class Execution {
     this.#unheard.onReaction()
   }
 
-  /** True for a refusal, and in a cancelled run for an error that only wraps Cancelled. */
+  /** True if a workflow's error is no bug: a refusal, or in a cancelled run an error that only wraps Cancelled. */
   #isMeant(error: unknown): boolean {
     const cause = (error as Error | undefined)?.cause
     return error instanceof Refusal || (this.#hasSeenCancel && Cancelled.is(cause))

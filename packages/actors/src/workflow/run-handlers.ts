@@ -105,7 +105,7 @@ export function startForParent(run: Resident, request: ChildStart): void {
   }
 }
 
-/** To throw a refusal would drop the message, and the parent would wait for ever. */
+/** Sends the parent a refusal as a message. Throwing it would drop the request, and the parent would wait for ever. */
 function refuseParent(run: Resident, { parent, isAwaited }: ChildStart, error: unknown): void {
   if (!(error instanceof Refusal)) throw error
   if (isAwaited) run.notify(parent, { error: { code: error.code, message: describeError(error) } })

@@ -200,7 +200,7 @@ export class Run implements StepOwner, EndingRun {
     const { store } = this
     const { id, version, beganAt, firstBeganAt = beganAt! } = store.state
     const { asyncContext, replayedGlobals } = store.keyData.core.platform
-    // a replay passes the place, so `resume` accepts what has happened there
+    // a replay raises no objection, so that `resume` accepts what the function has done at this point
     const objectTo = (why: string): void => void (this.#isMuted || store.state.isCancelled || this.getStuck(why, true))
     return {
       id,

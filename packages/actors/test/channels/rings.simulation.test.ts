@@ -27,21 +27,23 @@ describe('no thread waits for a third one', () => {
     }),
   )
 
-  test.each([1, 4])('a blocked thread with a pending receive delays other receivers by only 2 ms, with capacity %i', capacity =>
-    onRings(async cores => {
-      const [sender, blocked, receiver] = everywhere<number>(cores, capacity)
-      const late = blocked!.receive()
-      await cores.sim.sleep(10)
-      const release = block(cores, 1)
-      const received = Promise.all(upTo(10).map(() => receiver!.receive()))
-      const startedAt = cores.sim.now()
-      for (const n of upTo(10)) await sender!.send(n)
-      expect((await received).map(({ value }) => value)).toEqual(upTo(10))
-      expect(cores.sim.now() - startedAt).toSatisfy((ms: number) => ms < 10)
-      release()
-      await sender!.send(10)
-      expect(await late).toEqual({ value: 10 })
-    }),
+  test.each([1, 4])(
+    'a blocked thread with a pending receive delays other receivers by only 2 ms, with capacity %i',
+    capacity =>
+      onRings(async cores => {
+        const [sender, blocked, receiver] = everywhere<number>(cores, capacity)
+        const late = blocked!.receive()
+        await cores.sim.sleep(10)
+        const release = block(cores, 1)
+        const received = Promise.all(upTo(10).map(() => receiver!.receive()))
+        const startedAt = cores.sim.now()
+        for (const n of upTo(10)) await sender!.send(n)
+        expect((await received).map(({ value }) => value)).toEqual(upTo(10))
+        expect(cores.sim.now() - startedAt).toSatisfy((ms: number) => ms < 10)
+        release()
+        await sender!.send(10)
+        expect(await late).toEqual({ value: 10 })
+      }),
   )
 
   test('a thread that is always late is not overtaken for ever', () =>

@@ -50,18 +50,24 @@ test.each([
   ['identify', '/first/note', slowForSome],
   ['enter', '/guarded/note', atOnce],
   ['a schema', '/first/noteChecked', atOnce],
-])('asks, tells and idempotent calls on a WebSocket keep their order if %s delays some of them', async (_, path, identify) => {
-  const { first, answered, send } = await connect(identify)
-  send(
-    NUMBERS.map(n => ({
-      path: n % 4 === 1 ? `${path}?tell` : path,
-      args: [n],
-      headers: { authorization: n % 3 === 0 ? 'slow' : 'quick', ...(n % 5 === 2 && { 'idempotency-key': `key ${n}` }) },
-    })),
-  )
-  await expect.poll(() => answered).toHaveLength(NUMBERS.length)
-  expect(await first.ask.notes()).toEqual(NUMBERS)
-})
+])(
+  'asks, tells and idempotent calls on a WebSocket keep their order if %s delays some of them',
+  async (_, path, identify) => {
+    const { first, answered, send } = await connect(identify)
+    send(
+      NUMBERS.map(n => ({
+        path: n % 4 === 1 ? `${path}?tell` : path,
+        args: [n],
+        headers: {
+          authorization: n % 3 === 0 ? 'slow' : 'quick',
+          ...(n % 5 === 2 && { 'idempotency-key': `key ${n}` }),
+        },
+      })),
+    )
+    await expect.poll(() => answered).toHaveLength(NUMBERS.length)
+    expect(await first.ask.notes()).toEqual(NUMBERS)
+  },
+)
 
 test('a refused call on a WebSocket does not let the next one overtake an earlier one', async () => {
   const { first, answered, send } = await connect(slowForSome)

@@ -46,25 +46,27 @@ test.each(SEEDS)('an actor returns to another thread of a node whose main thread
   }),
 )
 
-test.each(SEEDS)('the name registry moves before a blocked main thread has learned that its last node left: seed %i', seed =>
-  run(seed, async cluster => {
-    const [b, d] = [cluster.system('b'), cluster.system('d')]
-    const first = await b.spawn(holder, undefined, { name: 'one', on: node('c', 1) })
-    const goOn = cluster.block('c')
-    await first.move(node('d', 1))
-    await first.stop()
-    const second = await d.spawn(holder, undefined, { name: 'one', on: node('d', 1) })
-    cluster.block('a')
-    await b.sleep(900)
-    // Node d reports its names last.
-    cluster.cut('d', 'b')
-    await b.sleep(700)
-    goOn()
-    await b.sleep(200)
-    cluster.mend('d', 'b')
-    await expect(b.spawn(holder, undefined, { name: 'one' })).rejects.toThrow(NameTaken)
-    return second.id
-  }),
+test.each(SEEDS)(
+  'the name registry moves before a blocked main thread has learned that its last node left: seed %i',
+  seed =>
+    run(seed, async cluster => {
+      const [b, d] = [cluster.system('b'), cluster.system('d')]
+      const first = await b.spawn(holder, undefined, { name: 'one', on: node('c', 1) })
+      const goOn = cluster.block('c')
+      await first.move(node('d', 1))
+      await first.stop()
+      const second = await d.spawn(holder, undefined, { name: 'one', on: node('d', 1) })
+      cluster.block('a')
+      await b.sleep(900)
+      // Node d reports its names last.
+      cluster.cut('d', 'b')
+      await b.sleep(700)
+      goOn()
+      await b.sleep(200)
+      cluster.mend('d', 'b')
+      await expect(b.spawn(holder, undefined, { name: 'one' })).rejects.toThrow(NameTaken)
+      return second.id
+    }),
 )
 
 test.each(SEEDS)("the name registry moves while the target of an actor's move is blocked: seed %i", seed =>

@@ -60,7 +60,7 @@ const MAX_HELD = 1_024
  * its key for less than this.
  */
 const REPLAY_AGE_MS = 3_000
-/** How long the followers from another copy wait for the key's actor. By then they have subscribed here themselves. */
+/** How long subscribers from another replica wait for the key's actor. By then they have subscribed here themselves. */
 const INHERITED_TIMEOUT_MS = 600_000
 
 export class KeyActors {
@@ -71,7 +71,9 @@ export class KeyActors {
   readonly #actors = new Map<string, KeyActor>()
   /** The number of actors, by shard. */
   readonly #counts = new Map<number, number>()
-  /** The followers from other copies, for keys that have no actor here yet. It must not start before its state is here. */
+  /**
+   * The subscribers from other replicas, for keys that have no actor here yet. None may start before its state is here.
+   */
   readonly #inheritedFollowers = new Map<string, { readonly followers: readonly FollowerWire[]; readonly at: number }>()
   /** The actors whose keys have held messages. */
   readonly #actorsHoldingMessages = new Set<KeyActor>()
@@ -223,7 +225,10 @@ export class KeyActors {
       const { at, event } = actor.servesSince
       admitFollowers(this.#scope, actor.ref, followers, now - at < REPLAY_AGE_MS ? event : undefined)
     } else
-      this.#inheritedFollowers.set(key, { followers: [...(this.#inheritedFollowers.get(key)?.followers ?? []), ...followers], at: now })
+      this.#inheritedFollowers.set(key, {
+        followers: [...(this.#inheritedFollowers.get(key)?.followers ?? []), ...followers],
+        at: now,
+      })
   }
   /** Sends the pages and programs that follow the keys of these shards to the nodes that serve them now. */
   releaseListeners(hasHandedOver: (shard: number) => boolean): void {
@@ -286,7 +291,8 @@ export class KeyActors {
   endIdle(isServedElsewhere: (shard: number) => boolean): void {
     const { idle, shards } = this.#settings
     const now = clock(this.#scope)
-    for (const [key, { at }] of this.#inheritedFollowers) if (now - at > INHERITED_TIMEOUT_MS) this.#inheritedFollowers.delete(key)
+    for (const [key, { at }] of this.#inheritedFollowers)
+      if (now - at > INHERITED_TIMEOUT_MS) this.#inheritedFollowers.delete(key)
     if (idle === Infinity) return
     for (const [key, actor] of this.#actors) {
       setServedElsewhere(this.#scope, actor.ref, isServedElsewhere(slotOf(key, shards)))

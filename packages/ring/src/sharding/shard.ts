@@ -190,14 +190,14 @@ declareTraits(shard, {
   expendable: ['report', 'gather', 'gathered', 'sweep'],
 })
 
-/** Returns false if the shard has asked for the end itself. */
+/** Holds the messages for a key whose actor stops itself. Returns false if the shard has asked for that stop. */
 function holdKey({ live }: State, key: string, id: string): boolean {
   const actor = live.get(key)
   if (actor?.child?.id !== id) return false
   if (actor.resting === 'asked') actor.resting = 'ending'
   return !actor.ending && (actor.ending = true)
 }
-/** Handles `ACTOR_ENDS`. The stop tells the actor that it has all the messages that it will get. */
+/** Handles `ACTOR_ENDS`, a key's notice that it stops. The shard's stop tells it that no more messages will come. */
 function confirmEnd({ state }: Ctx, key: string, id: string): boolean {
   holdKey(state, key, id)
   const { child } = state.live.get(key) ?? {}

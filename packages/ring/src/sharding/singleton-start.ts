@@ -10,7 +10,7 @@ import { shardCoordinator } from './shard-coordinator.ts'
 export const SINGLETON_KEY = ''
 /** The interval at which the shard checks that its singleton runs. It also paces the restarts of one that fails. */
 const CHECK_INTERVAL_MS = 1_000
-/** A lock that is free takes up to two checks. */
+/** How many checks of a singleton's lock may fail before a warning. Taking a free lock needs up to two. */
 const CHECKS_BEFORE_WARNING = 4
 
 /** The part of a shard's state for running a singleton. Sent between nodes: the field names are fixed. */

@@ -78,24 +78,26 @@ test.each([
   }),
 )
 
-test.each(range(4, 1))("seed %i: each sender's stored tells keep their order through random failures, stops and crashes", seed =>
-  run(behavior, async world => {
-    let state = seed
-    const below = (limit: number): number =>
-      Math.floor(((state = (state * 48_271) % 2_147_483_647) / 2_147_483_647) * limit)
-    const sent = { a: 0, b: 0, c: 0 }
-    fails = () => below(12) === 0
-    for (const step of range(40)) {
-      const sender = (['a', 'b', 'c'] as const)[below(3)]!
-      const count = below(8) === 0 ? 130 : 1 + below(4)
-      await send(world, sender, range(count, sent[sender]))
-      sent[sender] += count
-      await world.sim.sleep([0, 2, 300, 3 * SECOND, 2 * MINUTE][below(5)]!)
-      if (step % 10 === 4) await world.group.at('hub').stop()
-      if (below(8) === 0) world = await world.restart()
-    }
-    // A tell that is left held would need ten minutes.
-    await world.sim.sleep(5 * MINUTE)
-    for (const [sender, count] of Object.entries(sent)) expect(await takenFrom(world, sender)).toEqual(range(count))
-  }),
+test.each(range(4, 1))(
+  "seed %i: each sender's stored tells keep their order through random failures, stops and crashes",
+  seed =>
+    run(behavior, async world => {
+      let state = seed
+      const below = (limit: number): number =>
+        Math.floor(((state = (state * 48_271) % 2_147_483_647) / 2_147_483_647) * limit)
+      const sent = { a: 0, b: 0, c: 0 }
+      fails = () => below(12) === 0
+      for (const step of range(40)) {
+        const sender = (['a', 'b', 'c'] as const)[below(3)]!
+        const count = below(8) === 0 ? 130 : 1 + below(4)
+        await send(world, sender, range(count, sent[sender]))
+        sent[sender] += count
+        await world.sim.sleep([0, 2, 300, 3 * SECOND, 2 * MINUTE][below(5)]!)
+        if (step % 10 === 4) await world.group.at('hub').stop()
+        if (below(8) === 0) world = await world.restart()
+      }
+      // A tell that is left held would need ten minutes.
+      await world.sim.sleep(5 * MINUTE)
+      for (const [sender, count] of Object.entries(sent)) expect(await takenFrom(world, sender)).toEqual(range(count))
+    }),
 )

@@ -36,7 +36,7 @@ export interface ActorLocation {
    */
   readonly epoch: number
   readonly stamp: number
-  /** The bytes of the messages that wait on this thread until their way to the actor is clear. */
+  /** The bytes of the messages that this thread holds back until their route to the actor is free. */
   readonly heldBytes: number
 }
 

@@ -278,7 +278,7 @@ export class Ask extends TimerNode implements Asker {
     if (this.#hooks?.crossedReplies !== undefined) return void this.#hooks.crossedReplies.push(value)
     this.#answeredLate(undefined)
     const [hooks, number, { channels, cancellations }] = [this.#hooks, this.#lateNumber, this.core]
-    // This ends the streams in the reply, so it must spare one that goes back to its channel.
+    // Discarding a reply ends the streams in it, so a reply whose value returns to its channel must be spared.
     const discard = (): void => {
       if (hooks?.onLateReply === undefined) channels.discardReply(value)
       else if (number >= 0) hooks.onLateReply(value)

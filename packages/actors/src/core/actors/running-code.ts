@@ -24,11 +24,11 @@ interface RunningCode {
   readonly lock?: object
   /** Takes the unhandled rejections of a workflow's function, where a branch may fail days before it is awaited. */
   readonly onRejection?: (reason: unknown) => void
-  /** In a workflow's function: its time and random numbers, while it reacts to an outcome. */
+  /** Set in a workflow function: returns its replayed time and random numbers while it runs. */
   readonly replayed?: () => ReplayedValues | undefined
-  /** In a workflow's function: hears of each `Promise.race` and `Promise.any`. */
+  /** Set in a workflow function: called for each `Promise.race` and `Promise.any`. */
   readonly onRace?: (entrants: Iterable<unknown>, result: Promise<unknown>) => void
-  /** In a workflow's function: hears of each call that draws random bytes, with its file and line. */
+  /** Set in a workflow function: called for each draw of random bytes, with its file and line. */
   readonly onRandomBytes?: (call: string) => void
 }
 type Carrier = { readonly asyncContext?: Platform['asyncContext'] | undefined }

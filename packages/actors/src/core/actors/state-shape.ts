@@ -90,7 +90,7 @@ export function withShape(shape: StateShape | undefined, build: () => unknown, n
   return state
 }
 
-/** A state with its shape, as a move and a checkpoint hold it. A state that needs no shape goes without. */
+/** A state with its getters and prototypes listed, for a move or a checkpoint. A state without any is not wrapped. */
 export class ShapedState {
   readonly plain: unknown
   readonly shape: StateShape

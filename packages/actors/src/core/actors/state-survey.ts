@@ -39,7 +39,7 @@ export class StateSurvey {
   readonly getters: [holder: object, name: string][] = []
   /** The refs that have options of `with`. */
   readonly refs: ActorRef[] = []
-  /** Each further place of an object that has been found before. */
+  /** The second and later occurrences of objects in the state, each with its parent object. */
   readonly repeats: [object: object, holder: object][] = []
   /** Maps each object of the state to the parent object in which it was found first. */
   readonly #holders = new Map<object, object | undefined>()

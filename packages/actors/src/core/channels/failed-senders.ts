@@ -38,7 +38,7 @@ export function failureAfter(failure: SenderFailure | undefined, event: SenderEv
     return { ...failure, phase: event === 'started' ? 'replaced' : 'final' }
   return event === 'sent' && failure.phase === 'pending' ? failure : undefined
 }
-/** Tells the home of an event. Only a throw is sent for a channel whose senders have not failed. */
+/** Reports a sender's event to the channel's home. Until a sender has failed, only a throw is reported. */
 function report(chan: Chan, senderEvent: SenderEvent): void {
   const { core, proxy, stream } = chan
   if (typeof senderEvent === 'string' && stream?.status.senderFailure === undefined) return
@@ -52,11 +52,14 @@ export function reportFailedSender(chan: Chan, error: unknown, mayBeReader = fal
 
 // ── one thread's goroutines ────────────────────────────────────────────────────────────────────────────────────
 
-/** The channels on which some arguments can send. The flag is true if only a whole `Channel` is among them. */
+/** The channels on which a goroutine can send through its arguments. True if it has only the two-way `Channel`. */
 export type GivenChannels = Map<Chan, boolean>
 
 export interface GivenSender {
-  /** `undecided`: it has the whole channel, and has not used it. One that receives is a reader from then on. */
+  /**
+   * How the goroutine uses the channel. `undecided`: it has both ends, and has used neither. Receiving makes it a
+   * reader.
+   */
   role: 'undecided' | 'sender' | 'reader'
   /** `elsewhere`: only the thread where it runs knows its role. `supervised`: the record that outlasts its runs. */
   readonly kind: 'here' | 'elsewhere' | 'supervised'
@@ -64,7 +67,7 @@ export interface GivenSender {
   readonly id: () => string
 }
 
-/** Lists a goroutine at its channels under `key`. Returns the function to call when it has ended. */
+/** Registers a goroutine under `key` as a sender of its channels. Returns the function to call when it has ended. */
 export function addSender(
   channels: GivenChannels,
   key: object,
@@ -100,7 +103,9 @@ export function noteReceive(chan: Chan, owner: Cell | undefined): true {
   if (owner !== undefined && decideChannelRole(chan, owner, 'reader')) report(chan, 'ended')
   return true
 }
-/** Returns false if `owner` is no goroutine that was given the channel. */
+/**
+ * Records that `owner` sends on or reads the channel. Returns false if it is no goroutine that was given the channel.
+ */
 function decideChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
   const given = givenSenders?.get(owner)
   if (given === undefined) return false
@@ -113,14 +118,14 @@ function decideChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' |
 
 // ── the home's question ────────────────────────────────────────────────────────────────────────────────────────
 
-/** `elsewhere` and `readers` have the ids of goroutines. `hasOther`: code besides the listed goroutines has sent. */
+/** A thread's report of a channel's senders. The lists hold goroutine ids. `hasOther`: unlisted code has sent. */
 type Senders = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
 const MAY_HAVE_SENDER: Senders = [true, [], [], false]
 
 export const sendersByKey = ({ entries }: Channels, key: ChannelKey): Senders => sendersOf(entries.get(key)?.known)
 
 function sendersOf(chan: Chan | undefined): Senders {
-  // Each copy of a task has the sender of its mailbox.
+  // A goroutine's mailbox may always have a sender, as each copy of its task can send to it.
   if (chan?.isMailbox === true) return MAY_HAVE_SENDER
   const [elsewhere, readers]: [string[], string[]] = [[], []]
   for (const { role, kind, id } of chan?.givenSenders?.values() ?? []) {
@@ -136,7 +141,7 @@ async function askForSenders({ core, chan }: Home, thread: number): Promise<Send
   return (await core.calls.ask(thread, 'channelSenders', keyToWire(chan.key!)).catch(() => MAY_HAVE_SENDER)) as Senders
 }
 
-/** The homes that are asking, with whether anything has changed since they began. */
+/** The channel homes that are polling other threads for senders, with whether the answers are outdated already. */
 const checks = new WeakMap<Home, { isStale: boolean }>()
 
 /** Fails a channel for good if a sender has thrown and none is left. Call it whenever the senders or peers change. */

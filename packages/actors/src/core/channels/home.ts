@@ -55,7 +55,7 @@ export class Home {
   room: Room | undefined = undefined
   /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
-  /** Shows the next values to the tries of other threads. Set while there are peers, if the threads share memory. */
+  /** Lets `tryReceive` on other threads see the next values. Set while there are peers, if the threads share memory. */
   preview: Preview | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0

@@ -60,7 +60,7 @@ export class LocalWay implements Way<Wait> {
 
   enter(wait: Wait): void {
     const home = this.#home
-    // The client that streamed from this channel has left.
+    // A send fails if the HTTP client that streamed from this channel has disconnected.
     const readerLeft = wait.sends ? this.#chan.stream?.sendError : undefined
     if (readerLeft !== undefined) return wait.abandon(readerLeft)
     if (home.peers?.hasOwnFramesInTransit === true && wait.sends)

@@ -4,12 +4,12 @@
 // Invariant: any call can change the channel's way. The old way then passes the operation on, or lets it wait.
 import type { Cell } from '../turns/cell.ts'
 
-/** The result of `get` when no value is available now, and of `put` when no value is left to wait with. */
+/** Returned by a channel's `get` if no value is available now, and by `put` if the value was sent without waiting. */
 export const NOTHING: unique symbol = Symbol('nothing')
 /** The result of `get` when the channel is closed and drained. */
 export const DRAINED: unique symbol = Symbol('drained')
 
-// The flags of readiness: which operations would not have to wait.
+// Flags for the channel operations that would not block.
 export const CAN_RECEIVE = 1
 export const CAN_SEND = 2
 /** The channel is closed and empty, which is final unless a stopped receiver returns a value. */
@@ -27,6 +27,6 @@ export interface Way<Wait> {
   get(isTry: boolean, isPoll: boolean): unknown
   /** Queues a blocked send or receive. Throws NotSendable. */
   enter(wait: Wait): void
-  /** `mayBeClosed`: another thread may be closing the channel too, which is then no mistake. */
+  /** Closes the channel. With `mayBeClosed`, it is no error if another thread closes it too. */
   close(mayBeClosed: boolean): void
 }

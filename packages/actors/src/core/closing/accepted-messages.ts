@@ -33,13 +33,13 @@ function isIdle(cell: Cell): boolean {
 
 export class AcceptedMessages {
   readonly #core: ClosingThread
-  /** The actors that have not handled their earlier messages yet, or have stopped before that. */
+  /** The actors that have not yet handled their messages from before the close, or have stopped before that. */
   readonly #actorsWithBacklog = new Set<Cell>()
-  /** The actors that `handle` has left in the turn of an earlier tell. */
+  /** The actors that were still handling a tell from before the close when `handle` returned. */
   readonly #actorsHandlingTells = new Set<Cell>()
   /** Set when a key's actor gives its messages back to its router. */
   hasReturned = false
-  /** When a step has first found each of these turns open. */
+  /** For each open turn: when a step of the close has first found it open. */
   readonly #turnOpenSince = new Map<Turn, number>()
   readonly #silentThreads = new Set<number>()
 
@@ -47,7 +47,7 @@ export class AcceptedMessages {
     this.#core = core
   }
 
-  /** Undefined unless this thread has nothing to do or to wait for. Otherwise a text that each frame or turn changes. */
+  /** A token that changes with each frame or turn, to confirm that this thread stays idle. Undefined if it is busy. */
   get idleMark(): string | undefined {
     const { directory, asks, inbound, closeStages } = this.#core
     if (closeStages.pendingHooks > 0 || [...asks].some(({ target }) => target.serial > 0)) return undefined
@@ -76,7 +76,7 @@ export class AcceptedMessages {
     this.hasReturned = false
     return areElsewhere ? 1 + countWaiting([...this.#core.directory].filter(hasUsersMessages)) : 0
   }
-  /** Waits for the turns of earlier tells that `handle` has left open. */
+  /** Waits for the tells from before the close that were still being handled when `handle` returned. */
   async finishTells(): Promise<void> {
     await Promise.all(Array.from(this.#actorsHandlingTells, cell => OwedMessages.of(cell).tellsEnded()))
   }
@@ -100,7 +100,7 @@ export class AcceptedMessages {
     await Promise.all(this.#busyActorsOf(cells).map(cell => OwedMessages.of(cell).idle()))
     return countTurns(cells)
   }
-  /** Like `settle`, but without the actors that have nothing to do apart from a pipe. It has not kept the process alive. */
+  /** Like `settle`, but skips actors that only await a pipe, as that has not kept the process alive. */
   settleForExit(): Promise<number> {
     const hasOnlyPipes = (cell: Cell): boolean =>
       Boolean(cell.extra?.pipes?.size) && countWaiting([cell]) + openTurns(cell).length === 0
@@ -128,10 +128,12 @@ export class AcceptedMessages {
     await Promise.all(nodes.met.filter(answers).map(deliverTo))
   }
 
-  /** Soon ends the turns of these actors that have had their grace period. */
+  /** Schedules the end of those turns of the `isDue` actors that have outlasted their grace period. */
   endOverdueTurns(isDue: (cell: Cell) => boolean = () => true): void {
     const dueSince = this.#core.platform.now() - CLOSE_GRACE_MS + LAST_CHANCE_MS
-    const turns = [...this.#turnOpenSince].filter(([turn, since]) => since <= dueSince && !turn.ended && isDue(turn.cell))
+    const turns = [...this.#turnOpenSince].filter(
+      ([turn, since]) => since <= dueSince && !turn.ended && isDue(turn.cell),
+    )
     if (turns.length === 0) return
     this.#core.later(LAST_CHANCE_MS, () => {
       for (const [{ cell, ended }] of turns)
@@ -139,7 +141,7 @@ export class AcceptedMessages {
     })
   }
 
-  /** Returns the actors that have left earlier messages, each with their number, and forgets them. */
+  /** Returns and forgets the actors that have left messages from before the close unhandled, each with their count. */
   takeUnhandled(): [Cell, number][] {
     const left = Array.from(this.#actorsWithBacklog, (cell): [Cell, number] => [cell, cell.extra!.owed!.unhandled])
     this.#actorsWithBacklog.clear()

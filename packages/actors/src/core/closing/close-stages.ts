@@ -41,7 +41,7 @@ export interface JobLimits {
   readonly movedUntil?: number
   /** The deadline for services that have never read `ctx.signal`, and so may not notice the request to end. */
   readonly signallessUntil?: number
-  /** True if recalled services must end too. */
+  /** True if the services that the shutdown has restarted for late sends must end too. */
   readonly isLast?: boolean
 }
 
@@ -116,12 +116,14 @@ export class CloseStages {
   /** The actors whose `stopping` hooks must not run, because the close ran out of time before they started. */
   readonly #skipped = new WeakSet<Cell>()
   #progress = 0
-  /** True from the stage `services` on. */
+  /** True once the close has asked supervised goroutines to end, from the stage `services` on. */
   endsJobs = false
-  /** True until the stage `jobs`, as the messages that wait may start jobs, or queue them. */
+  /** True while the close lets job goroutines run on: until the stage `jobs`, as waiting messages may start more. */
   #sparesJobs = true
   hasCutWork = false
-  /** True while the close takes this thread for idle. A timer would start work for which the close no longer waits. */
+  /**
+   * True while the close assumes that this thread is idle. Timers are held then, as their work would not be awaited.
+   */
   holdsTimers = false
   readonly recalls: RecalledServices
   readonly dropped: DroppedMessages
@@ -140,7 +142,10 @@ export class CloseStages {
   get pendingHooks(): number {
     return this.#hooked.size + this.#shielded.size + this.#jobs.size
   }
-  /** A message that a stop owes counts too, as the close may wait behind that stop. In later stages only hooks count. */
+  /**
+   * Counts a message that a stop waits for as progress of the close, which may wait behind that stop. Later only hooks
+   * count.
+   */
   onOwedMessageTaken(): void {
     if (!this.#core.phase.isStopping) this.#progress++
   }

@@ -53,7 +53,7 @@ export interface Ending {
   readonly actorsOn: (thread: number) => number
   /** The actors that the stages have cut off so far. */
   readonly cutOff: CutOff[]
-  /** Called if the shutdown has cut a job, a shield, a step or the turn of an earlier tell. */
+  /** Called if the shutdown has interrupted a job, a shield, a workflow step or a tell from before it. */
   readonly onWorkCut: () => void
   /** True once a close has taken over from this leave. */
   readonly isOvertaken: () => boolean
@@ -66,7 +66,7 @@ const REPLY_MARGIN_MS = 200
 const PROGRESS_INTERVAL_MS = 100
 /** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
-/** An earlier message is followed through at most this many routers. Then it counts as a caused one. */
+/** The close follows a message from before it through at most this many routers. Then it counts as a new message. */
 const MAX_HOPS = 4
 /** Messages that move, or pass to a key's next actor, are followed until this many rounds have not made them fewer. */
 const MAX_VAIN_ROUNDS = 4
@@ -171,14 +171,14 @@ export class Close {
     const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
     const until = platform.now() + messagesMs
     const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
-    // Services end first, so that a handler's send recalls them. Only then do they read their channels to the end.
+    // Services end first, so that a handler's send restarts them. Only then do they read their channels to the end.
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
     if (this.#seemsIdle && (this.wasIdle = await this.#confirmIdle())) return
     const hasStalled = await this.#handleEarlierMessages({ isLate, blockedMs })
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
-    // The turn of an earlier tell gets as long as a job. Its last seconds are those of the caused messages.
+    // A tell from before the close gets as much time as a job. Its last seconds overlap those for follow-up messages.
     const tells = { isLate: () => platform.now() >= jobs.until - CAUSED_MESSAGES_MS, blockedMs }
     const tellsEnded = hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
     await Promise.all([this.finishJobs(jobs), tellsEnded, other])
@@ -212,7 +212,10 @@ export class Close {
     if (first.includes(undefined) || (await look([])).some((mark, at) => mark !== first[at])) return false
     return this.#ending.threads().every(thread => threads.includes(thread))
   }
-  /** Resolves with true if it has given up. Each step follows a flush, so it finds what was in transit between threads. */
+  /**
+   * Handles the messages from before the close. Resolves with true if it has given up. Each step follows a flush of the
+   * threads.
+   */
   async #handleEarlierMessages(limits: MessageLimits): Promise<boolean> {
     for (let rounds = 0, fewest = Infinity; rounds < MAX_VAIN_ROUNDS; rounds++) {
       for (let hops = 0, before = NaN, turns = 0; hops < MAX_HOPS && turns !== before; hops++) {
@@ -225,7 +228,9 @@ export class Close {
     }
     return limits.isLate()
   }
-  /** A message may reach an actor that a step has left behind, so only a step without any turn shows that none is left. */
+  /**
+   * Handles follow-up messages. As one may reach an actor that was idle, it ends only after a step without any turn.
+   */
   async #handleCausedMessages(limits: MessageLimits): Promise<void> {
     for (let steps = 0, before = NaN; !limits.isLate(); steps++) {
       const turns = await this.#messageStep(this.#ending.isIdleExit ? 'settleForExit' : 'settle', limits)
@@ -234,7 +239,7 @@ export class Close {
       if (steps > 1) await this.#core.sleep(Math.min(steps / 4, MAX_SETTLE_PAUSE_MS))
     }
   }
-  /** Resolves with the sum of the threads' results. */
+  /** Runs one step of the stage `messages` on all threads. Resolves with the sum of their results. */
   async #messageStep(step: MessageStep, limits: MessageLimits): Promise<number> {
     // A spawn or a move may have started a thread on demand.
     this.threads.push(...this.#ending.threads().filter(thread => !this.threads.includes(thread)))

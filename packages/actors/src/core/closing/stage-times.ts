@@ -34,7 +34,9 @@ export interface StageTimes {
   }
   /** The time for handling the messages from before the shutdown. Infinity unless the deadline is firm. */
   readonly messagesMs: number
-  /** How long those wait for a thread that does not answer, and for a node to confirm that it has sent its own. */
+  /**
+   * How long a close waits for a thread that does not answer, and for a node to confirm that it has sent its messages.
+   */
   readonly blockedMs: number
   readonly transitMs: number
   /** How long a drain waits for work that a cut can abort, and for promises and turns, which it cannot. */

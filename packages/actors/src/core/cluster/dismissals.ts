@@ -17,7 +17,7 @@ export type CallerTest = (who: Identity) => boolean
 export type ListedCaller = [key: string, who: Identity]
 
 export interface DismissingGateway {
-  /** Lists the callers of these kinds that have something open. Whoever may have escaped the list is dismissed. */
+  /** Lists the HTTP callers of these kinds that have something open. A caller that the list may miss is dismissed. */
   listCallers(kinds: readonly string[]): Promise<ListedCaller[]>
   /** Dismisses the callers that pass `test`, which can ask for their keys. */
   dismissHere(test: (who: Identity, key: () => string) => boolean): void
@@ -34,7 +34,7 @@ interface Dismissal {
 
 /** How long `dismiss` waits for the confirmations. */
 const CONFIRM_TIMEOUT_MS = 5_000
-/** A node may serve callers for a while before this one learns that it has joined. */
+/** How long a dismissal is kept for new nodes, which may serve callers before this one learns that they have joined. */
 const KEEP_MS = 30_000
 
 const takesDismissals = ({ release }: NodeInfo): boolean => supports(release, 'dismissals')
@@ -43,7 +43,7 @@ export class ClusterDismissals {
   readonly gateways = new Set<DismissingGateway>()
   readonly #core: ClusterThread
   readonly #recentDismissals = new Set<Dismissal>()
-  /** The ids of the nodes with which an exchange runs. */
+  /** The ids of the nodes with which dismissals are being exchanged. */
   readonly #busy = new Set<string>()
 
   constructor(core: ClusterThread) {

@@ -27,7 +27,7 @@ export class LeaseServers {
   /** The known lease servers, by actor id. */
   readonly #servers = new Map<string, Server>()
   #lastNodeEndAt = -Infinity
-  /** When a node whose servers do not report was last lost. */
+  /** When a node was last lost whose lock servers do not report their leases. */
   #lastUnreportedLossAt = -Infinity
 
   constructor(core: ClusterThread) {

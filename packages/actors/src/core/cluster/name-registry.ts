@@ -131,7 +131,7 @@ export class NameRegistry {
     void calls.hasEnded(holder).then(hasEnded => {
       if (this.#rivals.get(key) !== rival) return
       if (hasEnded) return this.release(rival.name, holder)
-      // The probe makes the rival claim again.
+      // The probe of the name's holder makes the second actor claim the name again.
       rival.hasLost = true
       calls.named(rival.address, rival.name)
     })

@@ -247,7 +247,7 @@ export class Names {
     if (!this.#isOutdated(address, at))
       this.#local.set(address.id, { name, address, isGranted: false, since: at, isArriving: true })
   }
-  /** A main thread reads its lanes in turn, so it may have read of a later stop or move on another thread. */
+  /** True if a report about an actor's name is stale: the main thread may already have read of a later stop or move. */
   #isOutdated({ id }: Address, at: number): boolean {
     return this.#tombstones.isGoneSince(id, at) || (this.#local.get(id)?.since ?? -Infinity) > at
   }

@@ -25,7 +25,10 @@ import { identify } from '../actors/keys.ts'
 
 export class Checkpoints {
   readonly #core: FailoverThread
-  /** Unset while a record is being written, as a getter or a codec in it may spawn an actor, which needs a record too. */
+  /**
+   * The reusable writer of checkpoint records. Unset while in use, as a getter or codec may spawn an actor, which needs
+   * one too.
+   */
   #idleWriter: RecordWriter | undefined = undefined
   /**
    * By behavior: the handle of the stored record that names its module. Wrapped behaviors embed that in each actor's

@@ -38,7 +38,7 @@ function hasGap({ born, last, kept }: History, at: string): boolean {
   return generation === born && number < last - kept.length
 }
 
-/** After a gap, these are all that are retained. */
+/** Returns the events after `at`, or all retained events if some are missing. */
 function eventsSince(history: History, at: string): FeedEvent[] {
   return hasGap(history, at) ? [...history.kept] : history.after(history.since(at).number)
 }
@@ -53,7 +53,7 @@ interface Member {
   leftAt?: number
   /** The updates that wait until the subscriber has got the events before them from its old thread. */
   held?: FeedUpdateWire[] | undefined
-  /** True once this thread has had an update for it. */
+  /** True once this thread has had an update for the subscriber. */
   hasUpdate?: boolean
 }
 const isActive = ({ cell: { status, extra }, token, subscription }: Member): boolean =>

@@ -19,7 +19,9 @@ import type { Status } from '../turns/status.ts'
 import type { Turn } from '../turns/turn.ts'
 import { Feed, type FollowRequestWire } from './feed.ts'
 
-/** The part of `askDeadline` for which a turn waits for a publisher. The rest is left for the turn's own reply. */
+/**
+ * The share of `askDeadline` for which a turn waits for a publisher to confirm. The rest is for the turn's own reply.
+ */
 const WAIT_SHARE = 0.5
 /** In any other status the actor's feed may not be its real one, so the request goes through the mailbox. */
 const HAS_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
@@ -60,7 +62,9 @@ export function askToConfirm(
 /** For each subscriber: the time until which its turns do not wait for publishers to confirm subscriptions. */
 const waitsResumeAt = new WeakMap<Cell, number>()
 
-/** Called when a confirmation has expired. Further waits would add up, and let the asks in the subscriber's mailbox expire. */
+/**
+ * Suspends an actor's waits for publishers after one has timed out, as further ones would let its queued asks expire.
+ */
 export function suspendWaits(cell: Cell): void {
   waitsResumeAt.set(cell, cell.core.platform.now() + cell.core.limits.askDeadline)
 }

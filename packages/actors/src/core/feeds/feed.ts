@@ -363,7 +363,7 @@ export class Feed implements ActorFeed {
       for (const number of follower.here.keys()) if (!staying.has(number)) this.#leave(follower, number)
     } else if (after !== undefined && armed === true) follower.isStale = !this.#armed.has(follower)
     if (after !== undefined) {
-      // An inherited follower names a point at the other copy, and has been sent all events of this one.
+      // A follower from another replica names a position at that replica, and has been sent all events of this one.
       const { number, missed } = this.history.since(isInherited && begin ? this.history.idOf(follower.lastSent) : after)
       Object.assign(follower, { lastSent: number, missed, isNew: true })
     }

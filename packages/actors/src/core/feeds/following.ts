@@ -16,7 +16,9 @@ import type { FeedThread } from './thread.ts'
 
 /** The pause before `catchUp` asks an actor again that has withheld its echo. */
 const ECHO_RETRY_MS = 100
-/** How long the updates of a key's next copy wait for a followed copy that is silent, as its node may be lost. */
+/**
+ * How long updates from a key's next replica wait for the silent one that is being followed, whose node may be lost.
+ */
 const HANDOVER_TIMEOUT_MS = 5_000
 
 /** An update as delivered to the subscriber, without duplicate events. */
@@ -163,10 +165,12 @@ export class Following {
     if (this.#held.get(generation)?.push(update) === undefined) this.#applyUpdateInOrder(update)
     if (this.#held.size === 0 || (isOtherCopy && this.#cancelHandoverTimeout !== undefined)) return
     this.#cancelHandoverTimeout?.()
-    // A copy may name itself long before it has the data, so its first, empty update starts no timeout.
+    // A replica may announce itself long before it has the data, so its first, empty update starts no timeout.
     const isWaiting = this.#held.values().some(updates => updates.length > 1 || updates[0]!.events.length > 0)
     const core = this.#self.address.core as FeedThread
-    this.#cancelHandoverTimeout = isWaiting ? core.later(HANDOVER_TIMEOUT_MS, () => this.#abandonPublisher()) : undefined
+    this.#cancelHandoverTimeout = isWaiting
+      ? core.later(HANDOVER_TIMEOUT_MS, () => this.#abandonPublisher())
+      : undefined
   }
   #abandonPublisher(): void {
     this.#cancelHandoverTimeout = undefined
@@ -181,13 +185,13 @@ export class Following {
       if (ended === true) this.#awaitsSuccessor = this.history?.id === update.at
       if (lost === true) {
         this.#wasLost = true
-        // A request may reach the next copy before the followed one has named this subscription there.
+        // A request may reach the next replica before the followed one has announced this subscription there.
         if (parseEventId(update.at)[0] !== this.history?.born) void this.begin()
         else this.#continueAtNextReplica(update.at)
       }
     }
   }
-  /** Takes the updates that the next copy has sent already, if any, and subscribes again. */
+  /** Applies the updates that the key's next replica has sent already, if any, and subscribes again. */
   #continueAtNextReplica(finalId: string): void {
     this.#sourceEnd = finalId === this.history!.id ? 'complete' : 'incomplete'
     const [generation, updates = []] = this.#held.entries().next().value ?? []

@@ -26,18 +26,21 @@ test.each([
   ['IDLE', 0, 73, 8, -2],
   ['FLUSH', 0, 74, 9, -1],
   ['DEPART', 3, 75, 10, 3],
-] as const)('the channel frame %s with ticket %i is decoded from code %i, and from the code %i and ticket %i of 0.8.0', (...row) => {
-  const [name, ticket, code, oldCode, oldTicket] = row
-  const message = read(headerOf(code, ticket))
-  expect([message.op, message.ticket]).toEqual([{ ...frame }[name], ticket])
-  expect(frame.isToHome(code)).toBe(frame.isToHome(oldCode))
-  expect(frame.isPut(code)).toBe(frame.isPut(oldCode))
-  expect(read(headerOf(oldCode, oldTicket))).toMatchObject({
-    op: code,
-    key: message.key,
-    ...(ticket > 0 && { ticket }),
-  })
-})
+] as const)(
+  'the channel frame %s with ticket %i is decoded from code %i, and from the code %i and ticket %i of 0.8.0',
+  (...row) => {
+    const [name, ticket, code, oldCode, oldTicket] = row
+    const message = read(headerOf(code, ticket))
+    expect([message.op, message.ticket]).toEqual([{ ...frame }[name], ticket])
+    expect(frame.isToHome(code)).toBe(frame.isToHome(oldCode))
+    expect(frame.isPut(code)).toBe(frame.isPut(oldCode))
+    expect(read(headerOf(oldCode, oldTicket))).toMatchObject({
+      op: code,
+      key: message.key,
+      ...(ticket > 0 && { ticket }),
+    })
+  },
+)
 
 test.each([
   ['PUT', 0],

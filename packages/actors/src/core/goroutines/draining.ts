@@ -21,7 +21,9 @@ import { threadOf } from './thread.ts'
 
 /** How long a stage that ignores a request to end may go on outside shields, while the next stage waits for it. */
 const STAGE_LIMIT_MS = 2_000
-/** How long a source may take for the job in its hands. It ends before a shutdown's default deadline. */
+/**
+ * How long the first stage of a pipeline may take to finish its current job. Less than a shutdown's default deadline.
+ */
 export const SOURCE_LIMIT_MS = 20_000
 const MAX_POLL_MS = 64
 /** No name that a program gives its cases. */

@@ -80,7 +80,7 @@ export function followStage(
 }
 /** Lists a new goroutine at the channels on which it can send. One for another thread counts while it is on its way, too. */
 function followSender(core: GoroutineThread, started: Started, given: GivenChannels): void {
-  // To read the address of a deferred start would place it.
+  // The address is read lazily, because reading it would place a deferred goroutine on a thread.
   const address = (): Address | undefined =>
     started instanceof DeferredStart && !started.isPlaced ? undefined : started.address
   const cell = address() && core.directory.at(started.address)

@@ -201,7 +201,10 @@ function warnIfLeftUndrained(runner: GoroutineRunner): void {
   if (isInputOfService(runner, signalledReceive?.chan)) reportCut(cell, 'goroutine', false, LEFT_STAGE)
 }
 
-/** Passes a request on to the earlier stages. The first one, the **source**, gets the time to finish its job. */
+/**
+ * Passes a request to end on to a pipeline's earlier stages. The first one, the **source**, gets time to finish its
+ * job.
+ */
 async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<void> {
   const { cell } = runner
   const core = threadOf(cell)
@@ -220,7 +223,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
     requestStop(cell, false)
     stream.interruptProducer(runner.stopped)
   }
-  // A source without its signal would never end. It is between two jobs when it has sent, or waits for its input.
+  // A source that never reads its signal would not end. It is between two jobs when it has sent, or waits for input.
   const ignoresRequest = (): boolean => !runner.hasSignal && !runner.awaitsGoroutines
   stream.afterSend = sender => {
     if (sender !== cell || !isRunning() || !ignoresRequest()) return

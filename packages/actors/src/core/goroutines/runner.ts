@@ -215,7 +215,9 @@ export class GoroutineRunner {
   get hasSignal(): boolean {
     return this.#bodyAbort !== undefined
   }
-  /** True while a body that a request has reached may be finishing a job, and waits for no other stage. */
+  /**
+   * True while a goroutine that was asked to end may be finishing a job, and waits for no other stage of its pipeline.
+   */
   get isFinishingJob(): boolean {
     if (!this.isAskedToEnd || !this.hasSignal || this.awaitsDescendants) return false
     if (CancelScope.of(this.cell).has(({ kind, sends }) => kind === 'group' || kind === 'task' || sends === false))
@@ -425,18 +427,20 @@ export class GoroutineRunner {
     this.apply({ type: 'request', reachesAll })
     if (this.supervised?.kind === 'service' && !this.hasSignal && this.successor && this.#isCutSoon) this.#cutAtInput()
   }
-  /** True if a leave, an upgrade or a limited request will cut the goroutine, and report that. */
+  /** True if a leave, an upgrade or a request with a time limit will terminate the goroutine, and report that. */
   get #isCutSoon(): boolean {
     const { phase, cuts } = threadOf(this.cell)
     return !phase.isStaying || cuts !== undefined || this.#cancelRequestLimit !== undefined
   }
-  /** Cuts a service between two rounds of a loop over its input. At the deadline, it may be in the middle of a job. */
+  /**
+   * Terminates a service between two rounds of its input loop, since at the deadline it may be in the middle of a job.
+   */
   #cutAtInput(): void {
     const { cell } = this
     if (this.beforeLoopRound !== undefined || !this.hasBegun) return
     const { inputs } = describeArguments(cell.core, [this.args, this.mailbox])
     this.beforeLoopRound = chan => {
-      // A close, or a value from its actor's `stopping` hook, tells it to return.
+      // A closed input, or a value from its actor's `stopping` hook, tells the service to return by itself.
       if (!inputs.includes(chan) || chan.closed || this.#state.work !== 'open' || this.stopped !== undefined) return
       if (this.hasSignal || this.awaitsGoroutines || this.shields?.isOpen || !this.#isCutSoon) return
       cutGoroutine(cell, 'it has ignored a request to end', IGNORED_SIGNAL)

@@ -167,7 +167,7 @@ export class GoroutineSupervisor {
     return this.#queues.size > 0
   }
 
-  /** The starts that wait for their turn, and that `started` would not make again. */
+  /** The queued starts of job goroutines, apart from those that the `started` hook would make again. */
   get queuedJobs(): SupervisedEntry[] {
     const isQueued = ({ key, name, data, isHeld, isOfStartedHook }: SupervisedEntry): boolean =>
       key !== name && data.run === undefined && !isHeld && !isOfStartedHook

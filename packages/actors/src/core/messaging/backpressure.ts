@@ -25,7 +25,7 @@ import type { MessagingThread } from './thread.ts'
 const CHECK_INTERVAL_MS = 20
 /** `ready()` waits while this share of the budget is used, so that the tells that follow it have room. */
 const READY_SHARE = 0.95
-/** Each limit is higher by this share of the budget for a handler. */
+/** The extra share of the memory budget that handlers may use beyond each limit. */
 const HANDLER_RESERVE = 0.1
 const ADVICE =
   'too many messages wait in this process, so this one was not sent. ' +
@@ -52,10 +52,12 @@ interface Queued {
 
 export class Backpressure {
   readonly #core: MessagingThread
-  /** The ids that this thread has marked, each with the function that gives its pressure now. */
+  /**
+   * The actors that this thread has marked as backlogged, by id, each with the function that gives its pressure now.
+   */
   readonly #backlogMarks = new Map<number, () => number>()
   readonly #queued = new Map<number, Queued>()
-  /** The count to which the latest message belongs, and the bytes of its queue before it. */
+  /** The byte count that the latest message is charged to, and the size of its queue before that message. */
   #last: { readonly queued: Queued; readonly before: number } | undefined
 
   constructor(core: MessagingThread) {
@@ -98,12 +100,12 @@ export class Backpressure {
     if (waiting > limits.paced.bytes / 2) return HAS_BACKLOG
     return Math.max(platform.budget.pressureOf(id), key === undefined ? NO_BACKLOG : this.#pressureOf(to, undefined))
   }
-  /** The bytes that wait on this thread for their way to an actor, or to other actors of its thread. */
+  /** The bytes that are queued on this thread for an actor, or for other actors of its thread. */
   #bytesAhead(to: Address): number {
     const { platform, routes } = this.#core
     return to.cell !== undefined ? 0 : (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
   }
-  /** A message's size is known only once it is sent. So this counts the one before it, by the growth of its queue. */
+  /** Charges the previous message by the growth of its queue, as a message's size is known only once it is sent. */
   #noteSend(to: Address, key: string | undefined): void {
     const last = this.#last
     if (last !== undefined) last.queued.bytes += Math.max(0, this.#bytesAhead(last.queued.to) - last.before)
@@ -142,7 +144,7 @@ export class Backpressure {
       this.#pressureOf(to, key),
     )
   }
-  /** Marks an actor, unless it has as high a pressure already. */
+  /** Publishes an actor's backpressure to all threads, unless an equal or higher level is published already. */
   #mark(actor: number, pressureNow: () => number): void {
     const { budget } = this.#core.platform
     const pressure = pressureNow()
@@ -152,7 +154,7 @@ export class Backpressure {
     budget.mark(actor, pressure)
     budget.publishMarkCount(this.#backlogMarks.size)
   }
-  /** Call it before an entry is added. */
+  /** Schedules the next check of the backlogs. Call it before adding an entry, as it skips that if there are any. */
   #checkLater(): void {
     if (this.#backlogMarks.size + this.#queued.size === 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
   }

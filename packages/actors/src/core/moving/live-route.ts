@@ -9,7 +9,7 @@ import { FrameQueue } from '../frames/frame-queue.ts'
 import type { FenceKind } from '../frames/move-frame.ts'
 import type { MovingThread } from './thread.ts'
 
-/** Older asks than these have long since arrived. An origin may forward for ever without a fence that confirms it. */
+/** How many forwarded asks a route remembers. Older ones have long since arrived, and a route may forward for ever. */
 const MAX_FORWARDED_ASKS = 65_536
 
 /** Returns this thread's route for an actor that has moved. Routes creates the route and stores it on the address. */

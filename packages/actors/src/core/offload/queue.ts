@@ -134,7 +134,10 @@ export class RunQueue {
   #firstUnsubmitted: QueuedRun | undefined = undefined
   #ahead = 0
   readonly #paused = new Set<QueuedRun>()
-  /** True from a loan of a place until the pool's further threads have ended. They would take the runs of the lookahead. */
+  /**
+   * True from lending a paused run's thread until the pool's extra threads have ended. They would take runs queued
+   * ahead.
+   */
   #hasLent = false
   #cancelStall: (() => void) | undefined = undefined
 
@@ -223,7 +226,7 @@ export class RunQueue {
     this.#cancelStall?.()
     this.#cancelStall = undefined
   }
-  /** Starts waiting runs in the places of paused functions. */
+  /** Starts waiting runs on extra threads, in place of functions that are paused for their progress listeners. */
   #lendPausedThreads(): void {
     let run = this.#waiting.first
     while (run !== undefined && this.#active - this.#paused.size < this.#offloading.width) {
@@ -247,7 +250,7 @@ export class RunQueue {
     this.#offloading.widen?.(this.#active + 1)
     this.#activate(run)
   }
-  /** Takes the youngest run of the lookahead back from the pool. Returns false if a thread has it. */
+  /** Takes the newest run that was queued ahead at the pool back into this queue. Returns false if a thread has it. */
   #requeueLastRun(): boolean {
     const last = this.#firstUnsubmitted?.previous ?? this.#waiting.last!
     if (!last.withdraw()) return false

@@ -292,7 +292,9 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
   })
 }
 
-/** True for a running member of a pool. One that fails to start ends, as it could otherwise repeat that for ever. */
+/**
+ * True if the actor restarts in place, as a running pool member does. One that fails to start ends, or it could loop.
+ */
 function isRenewable({ status, loaded, core }: Cell): boolean {
   return status === 'running' && loaded!.mayEnd !== undefined && !core.phase.isStopping
 }

@@ -11,7 +11,7 @@ import { openTurns } from '../turns/turn.ts'
 import { withTimeout } from '../timeout.ts'
 import { threadOf } from './thread.ts'
 
-/** Without a deadline, this bounds a time without progress, the steps of workflows, and the wait for the store. */
+/** Without a deadline, how long a stop or close waits without progress, for workflow steps, and for the store. */
 export const STALL_TIMEOUT_MS = 10_000
 /** How long a stop waits for messages that earlier messages have caused, as actors may tell each other for ever. */
 export const CAUSED_MESSAGES_MS = 5_000
@@ -42,7 +42,7 @@ export async function drainTree(top: Cell): Promise<void> {
   let turns = await passOver(top, 'handled')
   let isLate = false
   const settle = async (): Promise<void> => {
-    // A message may reach an actor that a pass has left behind, so only a pass without any turn shows a quiet tree.
+    // A message may reach an actor that was idle, so the tree is drained only after a pass without any turn.
     for (let before = -1; turns !== before && !isLate; turns = await passOver(top, 'idle')) before = turns
   }
   await withTimeout(top.core, CAUSED_MESSAGES_MS, settle())
@@ -66,7 +66,10 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
   return (await Promise.all(away)).reduce((sum, count) => sum + count, turns)
 }
 
-/** An open turn is no stall, as it has a time limit of its own, and a stop waits for it anyway. */
+/**
+ * Waits until an actor has handled its messages, or makes no progress. A running turn counts as progress: it has its
+ * own limit.
+ */
 async function waitUntilHandledOrStalled(cell: Cell, owed: OwedMessages): Promise<void> {
   const handled = owed.handled().then(() => true)
   for (let before = -1; before !== owed.progress || openTurns(cell).length > 0;) {

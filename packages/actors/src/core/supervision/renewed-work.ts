@@ -34,7 +34,10 @@ class CallIndex<Work> {
     this.#callOf = callOf
     this.#unread = Map.groupBy(all, work => callOf(work)[0])
   }
-  /** Returns those with an equal call, oldest first. The caller deletes the one that it takes. */
+  /**
+   * Returns the timers or subscriptions with an equal handler and arguments, oldest first. The caller deletes the one
+   * it takes.
+   */
   equalTo(work: Work): Set<Work> | undefined {
     const [handler] = this.#callOf(work)
     for (const unread of this.#unread.get(handler) ?? []) {
@@ -55,18 +58,18 @@ class CallIndex<Work> {
 /** One run of the `started` hook: the actor's earlier timers and subscriptions, and which of them the hook renews. */
 interface HookRun {
   readonly turn: Turn
-  /** The timers that the hook has set, and that stand for no earlier one. */
+  /** The timers that the `started` hook has set, and that replace no earlier one. */
   readonly added: Set<UserTimer>
   readonly timers: CallIndex<UserTimer>
   readonly subscriptions: CallIndex<SubscriptionWire>
-  /** A persistent actor still lists these, until the hook commits. */
+  /** The timers that the `started` hook has cancelled. A persistent actor still lists them until the hook commits. */
   readonly cancelled: Set<UserTimer>
   /** For each timer that `started` has set again, by number: its new handle, and whether the old one was cancelled. */
   readonly renewed: Map<number, { readonly handle: TimerHandle; isRestarted: boolean }>
 }
 const runs = new WeakMap<Cell, HookRun>()
 
-/** The record is made at the hook's first use of a timer or a subscription, when all of them are from before. */
+/** Returns the record of the running `started` hook. It is made at the hook's first use of a timer or subscription. */
 function hookRunOf(cell: Cell): HookRun | undefined {
   if (!isInStartedHook(cell) || managesOwnWork(cell)) return undefined
   const { core, extra, turn } = cell
@@ -84,7 +87,7 @@ function hookRunOf(cell: Cell): HookRun | undefined {
 }
 const callOfSubscription = ({ method, to, name, args }: SubscriptionWire): Call => [method, to.id, name, args]
 
-/** Returns a handle of the timer that stands for `wanted`, if `started` is running and the actor has brought one. */
+/** If `started` is running and the actor already has a timer equal to `wanted`, returns a handle of that timer. */
 export function renewTimer(cell: Cell, wanted: UserTimer): TimerHandle | undefined {
   const run = hookRunOf(cell)
   const equal = run?.timers.equalTo(wanted)
@@ -138,14 +141,14 @@ export function replaceEarlierTimers(cell: Cell, why: Started, ofMessagesToo = f
     earlier?.cancel()
     if (earlier !== undefined) run.added.delete(timer)
   }
-  // A chain has no timer while its piped result waits, whose handler will set the next one.
+  // A timer that sets itself again through a pipe is absent while the piped result waits in the queue.
   if (cell.extra!.systemQueue?.some(call => !(call instanceof UserTimer)) === true)
     provisional.set(cell, new CallIndex<UserTimer>(cell.core, run.added, timer => timer.call))
 }
 /** For each actor: the new timers of `started` that the handler of an earlier piped result may still replace. */
 const provisional = new WeakMap<Cell, CallIndex<UserTimer>>()
 
-/** Returns the timer of `started` that `next` replaces, as a result from before that hook goes on with the same chain. */
+/** Returns the timer of `started` that `next` replaces, if a piped result from before that hook sets an equal one. */
 export function takeProvisionalTimer(cell: Cell, next: UserTimer): TimerHandle | undefined {
   const equal = provisional.get(cell)?.equalTo(next)
   if (!cell.extra!.systemQueue?.count) provisional.delete(cell)
@@ -153,7 +156,7 @@ export function takeProvisionalTimer(cell: Cell, next: UserTimer): TimerHandle |
   return timer !== undefined && equal!.delete(timer) ? { timer: timer.number } : undefined
 }
 
-/** True if `started` is running, and the actor has brought a subscription that stands for `wanted`. */
+/** True if `started` is running, and the actor already has a subscription equal to `wanted`. */
 export function renewSubscription(cell: Cell, wanted: SubscriptionWire): boolean {
   const equal = hookRunOf(cell)?.subscriptions.equalTo(wanted)
   return equal !== undefined && equal.delete(equal.values().next().value!)

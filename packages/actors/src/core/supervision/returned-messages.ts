@@ -68,7 +68,7 @@ export function awaitsRouter(cell: Cell, stop: () => void): boolean {
   return true
 }
 
-/** Called as a key's actor begins to stop. What stays in its queues becomes dead letters. */
+/** Returns the queued messages of a key's stopping actor to its router. What stays behind becomes dead letters. */
 export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   const extra = cell.extra!
   const { as, stop, transactions, hasTakenMessage, interleavedQueue } = extra
@@ -83,7 +83,9 @@ export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   // `route` takes no other built-in calls. Events go on only if their subscriptions do.
   const isKept = (method: string): boolean =>
     method === HEARD ? work !== undefined : takeBackMail !== undefined || isCall(method)
-  const routed = [interleavedQueue, cell.mailbox].flatMap(queue => (queue ? dequeueRoutedCalls(cell, queue, isKept) : []))
+  const routed = [interleavedQueue, cell.mailbox].flatMap(queue =>
+    queue ? dequeueRoutedCalls(cell, queue, isKept) : [],
+  )
   if (work !== undefined) {
     const argument = [as!.key, WAKE, cell.core.copyFor(work, cell.core)]
     routed.unshift([{ head: routeHead(cell), from: undefined, argument }, 0, undefined])

@@ -59,7 +59,10 @@ export function awaitsTimer({ core, extra }: Cell, until = core.platform.now() +
   return extra?.timers?.values().some(({ isAwaited, repeats, due }) => isAwaited && !repeats && due < until) === true
 }
 
-/** The actors of keys whose calls go to another node. No call could cancel their timers, so those must not keep them. */
+/**
+ * The actors of keys whose calls go to another node. No call could cancel their timers, so those do not keep them
+ * awake.
+ */
 export const servedElsewhere = new WeakSet<Cell>()
 
 /**
@@ -74,7 +77,7 @@ export function hasRequestedWork(cell: Cell): boolean {
     if (isAwaited || extra.origins?.get(core.platform.methods.text(method)) === 'message') return true
   return extra.subscriptions?.values().some(subscription => awaitsEvents(cell, subscription)) === true
 }
-/** A subscription outlasts its publisher. That of a key goes on with the key's next actor, but any other is over. */
+/** True if a subscription keeps its actor awake. After its publisher has stopped, only one to a key goes on. */
 function awaitsEvents(cell: Cell, { isAwaited, method, to }: SubscriptionWire): boolean {
   if (!(isAwaited ?? cell.extra!.origins?.get(method) === 'message')) return false
   if (to instanceof RoutedRef) return true

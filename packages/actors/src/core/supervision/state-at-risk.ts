@@ -3,7 +3,10 @@
 // Invariant: an actor counts from the moment that it may have such state until it leaves the thread.
 import type { Cell } from '../turns/cell.ts'
 
-/** Called when an actor has started, and when it has arrived with a state. `isUnsaved`: the vault has no room for it. */
+/**
+ * Records whether an actor would lose state with its thread, after a start or a move. `isUnsaved`: no room for a
+ * checkpoint.
+ */
 export function noteState(cell: Cell, isUnsaved = false): void {
   const { isInternal, protocol, behavior } = cell.loaded!
   // Among Troupe's own actors, only a host with a handover has data of users that no checkpoint holds.

@@ -214,7 +214,7 @@ function stopChildren(cell: Cell, then: () => void): void {
       core.stop(child, false).then(childStopped, childStopped)
     }
   } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
-  // An actor that stops itself drops only its own mail. The drain of a tree has covered all but nodes of 0.8.0.
+  // An actor that stops itself drops only its own messages. A draining stop has covered its children, except on 0.8.0.
   const isOwn = (extra.stop?.isOwn === true && !managesOwnWork(cell)) || extra.transactions?.hasLeftWork === true
   const drains = (child: Address): boolean =>
     isOwn || (extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child))

@@ -7,7 +7,7 @@ import type { ActorRef } from '../actors/ref.ts'
 import type { Turn } from './turn.ts'
 import type { Address } from '../actors/address.ts'
 
-/** A follower of a key, as one copy of the key names it to another. */
+/** A subscriber of an available key, as one replica of the key passes it to another. */
 export type FollowerWire = readonly [ref: ActorRef, token: number]
 
 export interface ActorFeed {
@@ -62,7 +62,7 @@ export interface SubscriptionWire {
   at: string
   /** Set if the subscriber's thread passes the events on (core/feeds/audience.ts). */
   readonly isShared?: true
-  /** True if a message has made it, so that it keeps its key awake. False once its key need not stay for it. */
+  /** True if a handler has made the subscription, so that it keeps its key awake. False once it no longer does. */
   isAwaited?: boolean
 }
 /** An actor's subscriptions to other actors' events, by the number that identifies each to its publisher. */

@@ -19,9 +19,9 @@ import type { TurnThread } from './thread.ts'
 import { openTurns, type Turn } from './turn.ts'
 import { managesOwnWork } from './work/under-way.ts'
 
-/** A handler that races its ask against a shorter timeout ends its cycle by itself. */
+/** How long an ask waits before deadlock detection starts, as a shorter timeout in the handler may end the cycle. */
 const MIN_WAIT_MS = 700
-/** The least time between two searches of one mailbox. */
+/** The least time between two searches of one mailbox for ask cycles. */
 const SEARCH_INTERVAL_MS = 150
 /** Limits the cost of a search. A cycle behind a longer backlog ends by its deadlines. */
 const MAX_SEARCHED_MESSAGES = 65_536
@@ -29,7 +29,7 @@ const MAX_NAMED_HANDLERS = 8
 
 /** An ask in the mailbox of `holder`. `waiter` names the turn that has made it, and `ms` is the time that it was given. */
 export type QueuedAsk = [thread: ThreadNumber, holder: ActorRef, waiter: string, ms: number]
-/** `victim` is the ask to fail among those that the probe has passed, and `handlers` are the turns that it has passed. */
+/** A message that follows waiting asks to find a cycle. `victim` is the ask to fail, `handlers` the turns passed. */
 type Probe = [origin: ActorRef, id: string, victim: QueuedAsk, handlers: string[]]
 /** A turn that waits for an ask. `ask` is the number of that ask on the turn's thread, or negative if it is not known. */
 type Waiter = [actor: ActorRef, turn: number, ask: number]
@@ -64,11 +64,12 @@ function startCycleProbes(cell: Cell): void {
   const [origin, id] = [refTo(cell.address), `${cell.address.id} ${until}`]
   const steps: Step[] = []
   for (const ask of asks)
-    if (ask.startedAt > since && ask.startedAt <= until) forwardProbe(core, ask, [origin, id, describe(cell, ask), []], steps)
+    if (ask.startedAt > since && ask.startedAt <= until)
+      forwardProbe(core, ask, [origin, id, describe(cell, ask), []], steps)
   followProbes(core, steps)
 }
 
-/** Takes probes through the turns of this thread, and sends them on to other threads. */
+/** Follows deadlock probes through the turns of this thread, and sends them on to other threads. */
 export function followProbes(core: TurnThread, steps: Step[]): void {
   const until = core.platform.now() - MIN_WAIT_MS
   for (const [[actor, serial, number], [origin, id, victim, earlier]] of steps) {
@@ -91,7 +92,7 @@ export function followProbes(core: TurnThread, steps: Step[]): void {
       forwardProbe(core, ask, [origin, id, firstToExpire(victim, describe(cell, ask)), handlers], steps)
   }
 }
-/** Passes a probe to the turn that has made `ask`. */
+/** Passes a deadlock probe to the turn that has made `ask`. */
 function forwardProbe(core: TurnThread, ask: Asker, probe: Probe, steps: Step[]): void {
   const { routes, platform, nodes, calls } = core as ProbeThread
   const { actor, turn } = ask.chain!

@@ -10,10 +10,12 @@ import { ActorRef } from '../actors/ref.ts'
 import type { Cell } from './cell.ts'
 import { hasMethods, replaceItems, shallowCopy } from '../values/state-parts.ts'
 
-/** Each part as its first actor got it. Simulated threads share their objects, so they share this, too. */
+/**
+ * Each object of an initial state, with the first actor that got it. Simulated threads share objects, and so this map.
+ */
 const firstSeen = new WeakMap<object, { readonly actor: string; readonly original: object }>()
 
-/** Gives an actor its own parts of the state that the user's code has just made. */
+/** Copies those objects of a new initial state that another actor's state holds too. */
 export function unshareState(cell: Cell): void {
   const { state } = cell
   if (typeof state !== 'object' || state === null || cell.loaded!.isInternal) return
@@ -51,7 +53,7 @@ function copyOfData(state: object): unknown {
   return isData ? root : undefined
 }
 
-/** Replaces the parts that another actor has got before. After a restart, an actor keeps those that are its own. */
+/** Copies the objects that another actor's initial state has had before. After a restart, an actor keeps its own. */
 function copySharedParts(state: object, { address }: Cell): unknown {
   const owned = new Map<object, object>()
   const ownOf = (item: unknown): unknown => {

@@ -30,7 +30,7 @@ export type TimerData = [
   waiting: boolean,
 ]
 
-/** How soon a timer tries again if a close holds it. */
+/** How soon a timer that a close holds back tries again. */
 const HELD_RETRY_MS = 5
 
 /** Returns when a repeating timer that was `due` fires next. It keeps its phase, and skips the periods that it has missed. */

@@ -8,7 +8,7 @@ import { stateFrom } from '../behaviors/registry.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Cell } from './cell.ts'
 
-/** Returns what a message would lose of an actor's state, if anything. Throws NotSendable. */
+/** Returns the getters and prototypes that copying an actor's state would lose, if any. Throws NotSendable. */
 export function shapeOfState(cell: Cell): StateShape | undefined {
   const { behavior, protocol } = cell.loaded!
   if (typeof cell.state !== 'object' || traitsOf(protocol)?.internal === true) return undefined

@@ -28,7 +28,7 @@ export interface ActorTransactions extends TransactionGate {
   admits(queue: Mailbox): boolean
   /** Takes back a turn that the core has ended while its handler awaits. The actor starts no other on this thread. */
   takeBackEndedTurn(): void
-  /** After a timeout: sets aside what earlier calls have set up, for the next incarnation. */
+  /** After a timeout: saves the timers, subscriptions and other work of earlier calls for the next incarnation. */
   keepWork(): void
   readonly hasLeftWork: boolean
   /** Returns what `keepWork` has set aside, as the argument of a `WAKE` for the next actor, or lets it end with this one. */

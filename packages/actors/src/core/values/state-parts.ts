@@ -6,7 +6,7 @@ import { partsOf } from './names.ts'
 import { localPrototypeOf, nativeOf } from './natives.ts'
 import { MAX_HOLES } from './walk.ts'
 
-/** Returns a new object with the same items, or undefined if the object is no part. */
+/** Returns a shallow copy of a mutable plain object, array, collection or value, or undefined for any other object. */
 export function shallowCopy(object: object): object | undefined {
   if (Object.isFrozen(object)) return undefined
   const prototype = Object.getPrototypeOf(object) as object | null

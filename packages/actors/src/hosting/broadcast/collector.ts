@@ -15,7 +15,7 @@ export interface Batch {
   bytes: number
 }
 export type Collector = Ref<typeof collector>
-/** A router's answer to a broadcast: who will have the outcomes, if there are any, and how many. */
+/** A router's answer to a broadcast: the actor that collects its keys' outcomes, if there are any, and their number. */
 export interface Collected {
   readonly collector?: Collector
   readonly count: number
@@ -53,7 +53,7 @@ export const collector = behavior(moduleAt(import.meta), {
       state.reader?.resolve()
       state.reader = undefined
     },
-    /** Replies when there is something to take. */
+    /** Replies once the collector has outcomes to take. */
     wait: (ctx): void | Later<void> => (ctx.state.batches.length > 0 ? undefined : (ctx.state.reader = ctx.later())),
     take(ctx): { readonly outcomes: Outcome[]; readonly hasMore: boolean } {
       const { outcomes } = ctx.state.batches.shift()!

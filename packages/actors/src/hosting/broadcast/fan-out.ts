@@ -109,7 +109,7 @@ class Outcomes {
         const head = (this.core.platform.methods.intern('add') << METHOD_SHIFT) | ONE_ARGUMENT
         this.core.deliver(cell, head, undefined, batch, batch.bytes)
       }
-      // The reader names the shard if outcomes are missing.
+      // A failure is ignored here, as the broadcast's reader reports the shard whose outcomes are missing.
       this.collector.then(send).catch(() => {})
     }
     this.#batch.outcomes.push(outcome)

@@ -22,7 +22,7 @@ export function followersToShare(ctx: Sends, ref: AnyRef, to: string, withListen
     withListeners && supports(nodes.releaseOf(routes.threadIdOf(address)), 'keyHandover')
   return feedOf(ctx, ref)?.share(to, mayShareListener) ?? []
 }
-/** Lets the followers of another copy follow a key's actor on this thread, after its event number `since`. */
+/** Subscribes the followers of another replica to a key's actor on this thread, after its event number `since`. */
 export function admitFollowers(ctx: Sends, ref: AnyRef, followers: readonly FollowerWire[], since?: number): void {
   const cell = localCell(ctx, ref)
   if (cell !== undefined) Feed.of(cell.core.platform, cell).inherit(followers, since)
@@ -36,7 +36,9 @@ export function releaseListeners(ctx: Sends, ref: AnyRef): number {
   if (feed !== undefined && !cell!.mailbox?.count && openTurns(cell!).length === 0) feed.redirect('listeners')
   return feed?.history.last ?? 0
 }
-/** Tells the listeners of a key that they may lack the events of another copy, unless all have come from that copy. */
+/**
+ * Tells a key's listeners that they may have missed another replica's events, unless all have come from that replica.
+ */
 export function reportMissedEvents(ctx: Sends, ref: AnyRef, isHandover: boolean): void {
   const feed = feedOf(ctx, ref)
   feed?.onChangedElsewhere(!isHandover || feed.hasUninheritedListeners)
@@ -65,7 +67,7 @@ export function adoptTimers(ctx: Sends, ref: AnyRef, all: readonly TimerData[]):
   const renewed = new Set(timers.values().map(({ method }: UserTimer) => cell.core.platform.methods.text(method)))
   for (const [number, method, args, ...timing] of all) {
     if (origins.get(method) === 'started' && renewed.has(method)) continue
-    // Under its old number, a handle in the state still cancels it.
+    // A timer keeps its old number if that is free, so that a handle in the state still cancels it.
     const free = timers.has(number) ? extra.timerCount + 1 : number
     const timer = UserTimer.of(cell, [free, method, cell.core.copyFor(args, cell) as unknown[], ...timing])
     extra.timerCount = Math.max(extra.timerCount, free)

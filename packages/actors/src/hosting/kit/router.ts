@@ -128,7 +128,7 @@ function route(
   if (!actors.has(key) && gate.parks(ctx, key)) return undefined
   const call = definition.admit !== undefined || definition.idempotencyKeys ? readCall(method, args) : undefined
   try {
-    // A repeat is not turned away, as its caller would conclude that the first call has not run.
+    // A repeated idempotent call is always admitted, or its caller would conclude that the first call has not run.
     if (call?.handler.startsWith('~') === false && !isRepeat(ctx.state, `${group}/${key}`, call))
       definition.admit?.(key, call, actors, options)
     if (!actors.has(key)) {
@@ -159,7 +159,7 @@ function holdKey({ actors, ending }: State, key: string, id: string): boolean {
   ending.add(key)
   return true
 }
-/** Handles `ACTOR_ENDS`. The stop tells the actor that it has all the messages that it will get. */
+/** Handles `ACTOR_ENDS`, a key's notice that it stops. The router's stop tells it that no more messages will come. */
 function confirmEnd({ state }: Ctx, key: string, id: string): boolean {
   holdKey(state, key, id)
   const actor = state.actors.get(key)

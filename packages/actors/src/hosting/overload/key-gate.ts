@@ -26,7 +26,7 @@ import { POLL_MS, type WakeQueue } from './wake-queue.ts'
 const MESSAGE_BYTES = 256
 /** `ready()` waits while parked messages take more than this share of their limit. */
 const CROWDED_SHARE = 1 / 16
-/** How many spilled messages return to the router at a time. */
+/** How many messages that were spilled out of the heap return to the router at a time. */
 const RETURNED_BATCH = 512
 const REASONS = {
   store: 'too many keys are waiting for the store; try again later',
@@ -114,7 +114,8 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
   get isCrowded(): boolean {
     const { memory, pressure, isEvictable } = this.#queue
-    // No key would leave to make room, so a sender could wait for ever. The budget of the process stops it instead.
+    // No key can be evicted to make room, so a sender could wait for ever. The process's memory budget limits it
+    // instead.
     if (pressure === 'full' && !isEvictable) return false
     return this.count > 0 && memory.parkedBytes > CROWDED_SHARE * memory.maxParkedBytes
   }
@@ -155,7 +156,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
     turn.forwarded()
     if (cell.core.platform.budget.words[IS_TIGHT] !== 0) cell.core.backpressure.noteBacklog(cell)
   }
-  /** Runs again and again, until the spill is empty. */
+  /** Returns spilled messages to the router in batches, until none is left. */
   #returnSpilled(spill: Spill): void {
     if (spill !== this.#spill) return
     if (spill.messages.count === 0) return void (this.#spill = undefined)

@@ -120,7 +120,7 @@ const traits: AllTraits = { label: NODE_HOST, router: true, internal: true, pins
 const { [source]: definedAt, handlers } = nodeHost as unknown as BehaviorValue
 addTraits({ ...definedAt, handlers: Object.keys(handlers), traits })
 
-/** Returns false if the host has asked for the actor's end itself. */
+/** Holds the messages for an actor that stops itself. Returns false if the host has asked for that stop. */
 function holdKey(state: State, _node: string, id: string): boolean {
   return state.actor?.id === id && !state.isEnding && (state.isEnding = true)
 }

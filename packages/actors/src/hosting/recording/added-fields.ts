@@ -26,7 +26,7 @@ export class AddedFields {
   #fields: Fields | undefined = undefined
   #deleted: readonly FieldPath[] = []
   defaults: readonly FieldDefault[] = []
-  /** The added fields whose defaults are unknown, as `state()` reads an init that is. */
+  /** The added fields whose defaults are unknown, because `state()` reads an init argument that is unknown. */
   withoutDefault: readonly FieldPath[] = []
 
   /**

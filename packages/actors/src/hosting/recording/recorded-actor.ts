@@ -77,7 +77,7 @@ interface RecordedSnapshotWire extends StateShape {
   readonly origin: number
   /** The actor's emitted events and their subscribers; absent if it never had either. */
   readonly feed?: unknown
-  /** Getters and the defaults of added fields come from `state(init)`. Absent up to 0.8.0, and if it is large. */
+  /** The init argument, for getters and the defaults of added fields. Absent up to 0.8.0, and if it is large. */
   readonly init?: unknown
   /** The fields of a new state that handlers have deleted. */
   readonly deleted?: readonly FieldPath[]
@@ -90,7 +90,7 @@ interface RecordedSnapshotWire extends StateShape {
  * slow.
  */
 const HASHED_EVENTS = 8
-/** A larger init would double the size of snapshots, so they have it only for getters. */
+/** The largest init argument that a snapshot stores, unless getters need it. A larger one would double its size. */
 const MAX_STORED_INIT_BYTES = 65_536
 
 /** The key under which a RecordedActor gives inspection its state and timers. */
@@ -330,7 +330,7 @@ export class RecordedActor {
     if (path === undefined) return undefined
     return `its data lacks ${formatPath(path)}, and the init from which state() makes the default. Spawn it again with its init. A key gets that with the first call after the nodes have restarted`
   }
-  /** Sets those of the fields that the state lacks. Throws if a hook throws. */
+  /** Gives the fields that the state lacks their default values. Throws if a hook throws. */
   fill(defaults: readonly (readonly [path: readonly string[], value: unknown])[]): void {
     try {
       const wire = this.unseal(this.seal(this.snapshot())) as RecordedSnapshotWire

@@ -13,7 +13,7 @@ const RESPONSE_TIMEOUT_MS = 10_000
 /** The body of a POST: no arguments. Middleware may expect that a call has a JSON body. */
 const CALL_BODY = '[]'
 const CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(CALL_BODY.length) }
-/** The headers that describe the body of the real request, which a copy does not have. */
+/** The headers that describe a request's body. The request that is replayed through middleware has no body. */
 const BODY_HEADER = /^(content-(type|length|encoding)|transfer-encoding|expect)$/
 
 interface ResponseHead {
@@ -29,7 +29,7 @@ interface ResponseHead {
  */
 export type SendCopy = (method: string, url: string, more: IncomingHttpHeaders) => Promise<ResponseHead>
 
-/** The copies are on the real socket, from which middleware may read an address or a certificate. */
+/** Replayed requests use the real socket, from which middleware may read an address or a certificate. */
 export function copiesToServer(server: Server, socket: Socket, given: IncomingHttpHeaders): SendCopy {
   return (method, url, more) => {
     const headers = headersOf(method, given, more)

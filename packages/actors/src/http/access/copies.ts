@@ -10,18 +10,18 @@ import type { HttpAnswer } from '../answer.ts'
 import { type Incoming, NodeIncoming } from '../incoming.ts'
 import { pathOfUrl } from './canonical-path.ts'
 
-/** The header with a copy's random id. It survives a framework that builds a request of its own. */
+/** The header with a replayed request's random id. It survives a framework that builds a request of its own. */
 const CHECK_HEADER = 'troupe-check'
 const CHECK = Symbol('check')
 
-/** The way of one copy through the application. */
+/** The progress of one replayed request through the application's middleware. */
 interface Check {
   readonly id: string
-  /** The path at which the copy must arrive, with the gateway's base. */
+  /** The path at which the replayed request must arrive, with the gateway's base. */
   readonly target: string
-  /** The start of that path, up to the name of the door. */
+  /** The start of `target`, up to the name of the door. */
   readonly door: string
-  /** True if the middleware sees the real request in no other way than by this copy. */
+  /** True for a WebSocket upgrade, which the middleware sees only through this replayed request. */
   readonly isUpgrade: boolean
   arrived?: Incoming | undefined
 }
@@ -29,7 +29,7 @@ type Marked = { [CHECK]?: Check } | undefined
 
 const currentCheck = new AsyncLocalStorage<Check | undefined>()
 
-/** Gives a made-up request the property of the copy that is being sent. */
+/** Marks a synthetic request as the replayed request that is being sent. */
 export const markAsCopy = <R extends object>(request: R): R =>
   Object.assign(request, { [CHECK]: currentCheck.getStore() })
 
@@ -59,7 +59,7 @@ export class Copies {
     }
   }
 
-  /** Answers a copy, or what claims to be one. Returns undefined for any other request. */
+  /** Answers a replayed request, or one that claims to be replayed. Returns undefined for any other request. */
   answer(incoming: Incoming): HttpAnswer | undefined {
     if (incoming.isMessage === true) return undefined
     const id = incoming.header(CHECK_HEADER) ?? checkWithoutHeader(incoming)?.id

@@ -16,7 +16,7 @@ import type { AuthorizedRequest } from './access-control.ts'
 const RECHECK_MS = 250
 
 interface EnterOptions {
-  /** The actor's ref, if a certain copy of it must decide. */
+  /** The actor's ref, if a certain replica of it must decide. */
   readonly ref?: ActorRef
   readonly deadline?: number
   /** The caller's session token, so that an available actor knows of a `join` that the caller has seen. */

@@ -30,11 +30,11 @@ import { carrierOf, isMarked, originalUrlOf } from './carriers.ts'
 import type { Copies } from './copies.ts'
 import { Limiter } from './limits.ts'
 
-/** The maximum number of calls for which one connection remembers that they have passed. */
+/** The maximum number of calls for which one connection remembers that they have passed the middleware. */
 const MAX_PASSED = 1_000
-/** The maximum length of all their paths and tokens together. */
+/** The maximum total length of the paths and tokens that one connection remembers as checked. */
 const MAX_PASSED_CHARS = 2 ** 18
-/** How long a respelled request waits for its copy, which may be queued behind that very request. */
+/** How long a request with a non-canonical path waits for its middleware check, which may be queued behind it. */
 const RESPELLED_TIMEOUT_MS = 2_000
 /** The seconds after which a client asks again, if the application's 429 names none. */
 const DEFAULT_RETRY_AFTER = 5
@@ -68,17 +68,17 @@ interface Passed {
  */
 export type MessageCheck = (method: 'GET' | 'POST', path: string, authorization?: string) => Promise<Incoming>
 
-/** The way through the application for the copies of one real request. */
+/** How replayed requests reach the application's middleware, for one real request. */
 interface Route {
   readonly send: SendCopy
   /** The path at which the application has mounted the gateway. */
   readonly mountPath: string
   /** The query of the real request, which may hold a token. */
   readonly query: string
-  /** The peer of the real request. Bun and Deno report none for a copy. */
+  /** The peer address of the real request. Bun and Deno report none for a replayed one. */
   readonly address?: string | undefined
 }
-/** A copy of a request. `path` is canonical, and relative to the base. */
+/** A request that is replayed through the middleware to check access. `path` is canonical, and relative to the base. */
 interface Copy {
   readonly method: string
   readonly path: string
@@ -157,7 +157,9 @@ export class MiddlewareChecks {
       retryAfter: 1,
     })
   }
-  /** Passes an admitted call once more. Resolves with undefined if there is no middleware to ask. Rejects with Denied. */
+  /**
+   * Runs an admitted call through the middleware again. Resolves with undefined if there is none. Rejects with Denied.
+   */
   async passAgain(incoming: Incoming): Promise<Incoming | undefined> {
     const [path, query] = this.#deps.pathOf(incoming.target)
     const route = this.#routeOf(incoming)

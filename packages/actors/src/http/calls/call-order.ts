@@ -6,7 +6,7 @@
 
 /** A call's position behind the earlier calls of its actor. */
 export interface Position {
-  /** Resolves when all earlier calls have left. Undefined if there were none. */
+  /** Resolves when all earlier calls have been sent to the actor, or have ended. Undefined if there were none. */
   readonly ahead: Promise<void> | undefined
   /** Lets later calls go on, as soon as the earlier ones have left too. It may be called more than once. */
   readonly leave: () => void

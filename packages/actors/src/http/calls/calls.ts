@@ -105,7 +105,7 @@ export class Calls {
     }
     return Object.assign(input, { enterMs: this.#core.platform.now() - startedAt })
   }
-  /** A `join` behind `enter` can never succeed, and only its author knows that it is one. */
+  /** Logs a hint when `enter` refuses a call, as a handler such as `join` can never succeed behind that check. */
   #explainRefusal({ name, door, handler }: AuthorizedRequest): void {
     if (handler!.isRead || this.#explained.has(handler!)) return
     this.#explained.add(handler!)

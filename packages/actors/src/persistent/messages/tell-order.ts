@@ -1,4 +1,5 @@
-// Keeps the stored tells of each sender in order while one of them fails. The failing tell and those behind it form a line.
+// Keeps the stored tells of each sender in order while one of them fails. The failing tell and those behind it form
+// the sender's queue, or line.
 //
 // Invariants:
 // - Only the first tell of a line may start. The others are held: hidden in the store as a failing one is, but without
@@ -21,7 +22,7 @@ import type { Activation } from '../activation.ts'
 import type { Changes } from '../changes.ts'
 import { senderOf } from './message-body.ts'
 
-/** The receipt of a key that may have lines. Its name sorts before those of calls, so it is in the claim's page. */
+/** The receipt that marks a key which may have failing tells. Its name sorts first, so that the claim's page has it. */
 export const HAS_LINES: Receipt = { name: '!failing', value: '{}', expires: NEVER }
 /** A held tell is checked again after this time. */
 const HOLD_MS = 600_000
@@ -33,14 +34,14 @@ type SenderQueue = Map<string, boolean>
 const firstOf = (line: SenderQueue | undefined): string | undefined => line?.keys().next().value
 
 export class TellOrder {
-  /** True while the lines are being read, which a change to them would outdate. */
+  /** True while the senders' queues are being read from the store. A change to them would outdate the read. */
   isLoading = false
   readonly #activation: Activation
   /** The stored tells that wait in order, by sender. */
-  readonly #lines = new Map<string, SenderQueue>()
-  /** The sender of each tell that is in a line. */
+  readonly #senderQueues = new Map<string, SenderQueue>()
+  /** The sender of each tell that is in a sender's queue. */
   readonly #senders = new Map<string, string>()
-  /** True if the store may have other lines than these. */
+  /** True if the senders' queues in the store may differ from those in memory. */
   #isStale = true
 
   constructor(activation: Activation) {
@@ -58,9 +59,12 @@ export class TellOrder {
     return order
   }
 
-  /** Brings the lines up to date for a page. Returns undefined if that needs no read. No tell may start meanwhile. */
+  /**
+   * Updates the senders' queues for a page of tells. Returns undefined if that needs no read. No tell may start
+   * meanwhile.
+   */
   prepare(page: readonly StoredMessage[]): Promise<void> | undefined {
-    const firsts = new Set(page.flatMap(message => firstOf(this.#lines.get(senderOf(message) ?? '')) ?? []))
+    const firsts = new Set(page.flatMap(message => firstOf(this.#senderQueues.get(senderOf(message) ?? '')) ?? []))
     for (const { name } of page) firsts.delete(name)
     if (!this.#isStale && firsts.size === 0) return undefined
     this.isLoading = true
@@ -70,7 +74,7 @@ export class TellOrder {
     if (!this.#isStale && (await this.#areStored(firsts))) return
     const { group, key, thread, data } = this.#activation
     await data.stored()
-    this.#lines.clear()
+    this.#senderQueues.clear()
     this.#senders.clear()
     for (let after: MessageId | undefined, hasMore = true; hasMore;) {
       const query = { group, key, after, limit: PAGE_MESSAGES }
@@ -83,7 +87,8 @@ export class TellOrder {
       if (hasMore) after = { group, key, name: items.at(-1)!.name }
     }
     this.#isStale = false
-    if (!data.isEnded) this.#activation.inbox.recordBookkeeping(changes => this.#release(this.#lines.values(), changes))
+    if (!data.isEnded)
+      this.#activation.inbox.recordBookkeeping(changes => this.#release(this.#senderQueues.values(), changes))
   }
   #areStored(names: readonly string[]): Promise<boolean> {
     const { group, key, thread } = this.#activation
@@ -99,14 +104,14 @@ export class TellOrder {
   /** Holds a tell that is behind a failing one of its sender, and then returns true. */
   tryHold(message: StoredMessage): boolean {
     const { name } = message
-    const first = firstOf(this.#lines.get(senderOf(message) ?? ''))
+    const first = firstOf(this.#senderQueues.get(senderOf(message) ?? ''))
     if (first === undefined || name <= first) return false
     this.#enter(message, true)
     const { inbox, data } = this.#activation
     inbox.recordBookkeeping(changes => changes.changeMessage(hiddenUntil(name, data.now() + HOLD_MS)))
     return true
   }
-  /** Makes a tell that has failed the first of its line. */
+  /** Puts a tell that has failed at the head of its sender's queue. */
   failed(message: StoredMessage, changes: Changes): void {
     this.#enter(message, false)
     changes.addReceipt(HAS_LINES)
@@ -114,25 +119,28 @@ export class TellOrder {
   #enter(message: StoredMessage, isHeld: boolean): void {
     const sender = senderOf(message)
     if (sender === undefined) return
-    this.#lines.set(sender, (this.#lines.get(sender) ?? new Map<string, boolean>()).set(message.name, isHeld))
+    this.#senderQueues.set(
+      sender,
+      (this.#senderQueues.get(sender) ?? new Map<string, boolean>()).set(message.name, isHeld),
+    )
     this.#senders.set(message.name, sender)
   }
 
-  /** Takes the tells that a transaction deletes out of their lines, and adds to it what follows from that. */
+  /** Removes the tells that a transaction deletes from their senders' queues, and adds the resulting changes to it. */
   advance(changes: Changes): void {
     const shortened = new Set<SenderQueue>()
     for (const [name, list] of changes.messages ?? []) {
       const sender = this.#senders.get(name)
       if (sender === undefined || list.at(-1)!.kind !== 'delete') continue
-      const line = this.#lines.get(sender)!
+      const line = this.#senderQueues.get(sender)!
       this.#senders.delete(name)
       line.delete(name)
       shortened.add(line)
-      if (line.size === 0) this.#lines.delete(sender)
+      if (line.size === 0) this.#senderQueues.delete(sender)
     }
     if (shortened.size > 0) this.#release(shortened, changes)
   }
-  /** Makes a page of tells ready in each line that begins with a held one. */
+  /** Makes a page of tells due in each sender's queue that begins with a held one. */
   #release(lines: Iterable<SenderQueue>, changes: Changes): void {
     const now = this.#activation.data.now()
     for (const line of lines) {
@@ -142,7 +150,7 @@ export class TellOrder {
         changes.changeMessage(hiddenUntil(name, now))
       }
     }
-    if (this.#lines.size === 0) changes.addReceipt({ ...HAS_LINES, expires: 0 })
+    if (this.#senderQueues.size === 0) changes.addReceipt({ ...HAS_LINES, expires: 0 })
   }
 }
 

@@ -14,9 +14,11 @@ export const QUEUE_MS = 200
 const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
-/** A store that has never been faster is distant. Each distant store keeps FIRST_LIMIT. */
+/** A store whose round trip has never been shorter counts as distant, and keeps FIRST_LIMIT. */
 const DISTANT_MS = 100
-/** Any other has become distant if it takes this long whatever the load. The queue of another thread explains less. */
+/**
+ * A near store has become distant if its round trip takes this long at any load. Other threads' queues explain less.
+ */
 const BECAME_DISTANT_MS = 275
 /** For how many batches a quick batch counts as evidence, and up to which multiple of its load. */
 const RECENT_BATCHES = 8

@@ -16,7 +16,7 @@ export class StartReminders {
   #held: Changes['messages'] = undefined
   /** The recurring reminders that had overdue times of an earlier rule at the start, by name. */
   #overdue: Map<string, { readonly rule: string; readonly overdue: Overdue }> | undefined = undefined
-  /** The hook's changes whose times count from the start, so that each wake would put them off. */
+  /** The reminders that `started` has set with a relative time, which each activation would postpone. */
   #relative: Set<MessageChange> | undefined = undefined
   #onCompared: (() => void) | undefined = undefined
   /** The messages that the claim has read, until the hook has ended. */

@@ -31,7 +31,7 @@ export class LateChanges {
     this.#canFreeze = snapshot === undefined && restore === undefined
   }
 
-  /** Call it when no turn may change the state any more. */
+  /** Freezes the state. Call it when no turn may change the state any more. */
   freeze(): void {
     const { cell, refs } = this.#activation
     if (cell.state === this.#frozen) return
@@ -39,7 +39,7 @@ export class LateChanges {
     if (this.#canFreeze) freeze(cell.state, refs, (this.#unfrozen = []))
     this.#contents = this.#flattenContents()
   }
-  /** Gives a writing turn its state. */
+  /** Gives a turn that may write a mutable state. */
   thaw(): void {
     const { cell, storedState } = this.#activation
     this.check()
@@ -100,7 +100,7 @@ export class LateChanges {
       this.#activation.data.log('error', `${this.#lateChangeError().message}. The change is rolled back`)
   }
 
-  /** Returns true if there was a change. */
+  /** Reverts any change to the frozen state. Returns true if there was one. */
   #revertChanges(): boolean {
     const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
@@ -121,7 +121,7 @@ export class LateChanges {
     const now = this.#flattenContents()
     return now !== undefined && now.length === before?.length && now.every((item, at) => Object.is(item, before[at]))
   }
-  /** Returns undefined if the state cannot be stored. */
+  /** Returns the state's contents as a flat list for comparison, or undefined if the state cannot be stored. */
   #flattenContents(): unknown[] | undefined {
     const { behavior, cell, refs } = this.#activation
     const list: unknown[] = []

@@ -48,7 +48,10 @@ export class SchemaCheck {
       : judged(() => result)
   }
 
-  /** Throws InvalidCall. Nothing has waited for the verdict on a change outside a turn, so that may only be logged. */
+  /**
+   * Throws InvalidCall if the state violates its schema. A change outside a turn was not awaited, so may only be
+   * logged.
+   */
   refuseMisfit(text: JsonText): void {
     const { id, cell, thread } = this.#owner
     const problem = (): string | undefined =>
@@ -60,7 +63,7 @@ export class SchemaCheck {
     void judging?.then(() => problem() && thread.core.log(cell!, 'error', `${problem()}. ${advice}`, undefined))
   }
 
-  /** Sets the verdict, or returns a promise of that. */
+  /** Validates the state against its schema and sets `#verdict`. Returns a promise if the schema is asynchronous. */
   #judge(text: JsonText): Promise<void> | undefined {
     const { refs } = this.#owner
     const part = this.#path.length === 0 ? text : encode(valueAt(decode(text, refs), this.#path), refs)

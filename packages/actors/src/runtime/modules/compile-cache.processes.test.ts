@@ -32,18 +32,21 @@ test('the folder that the program has chosen', () => {
   expect(cacheWith({ NODE_COMPILE_CACHE: join(temporary, 'own') })).toBe(join(temporary, 'own'))
 })
 
-test.each([undefined, 'own'])("a thread restores the program's compile cache setting for its child processes: %s", own => {
-  const module = JSON.stringify(new URL('./compile-cache.ts', import.meta.url).href)
-  const program = `
+test.each([undefined, 'own'])(
+  "a thread restores the program's compile cache setting for its child processes: %s",
+  own => {
+    const module = JSON.stringify(new URL('./compile-cache.ts', import.meta.url).href)
+    const program = `
     const { compileCache, restoreCacheSetting } = await import(${module})
     process.env = compileCache().env
     restoreCacheSetting()
     process.stdout.write(JSON.stringify(process.env))`
-  const env = { TMPDIR: temporary, ...(own && { NODE_COMPILE_CACHE: own }) }
-  const text = execFileSync(process.execPath, ['--input-type=module', '--eval', program], { cwd: temporary, env })
-  const found = Object.entries(JSON.parse(String(text))).filter(([name]) => name.endsWith('COMPILE_CACHE'))
-  expect(found).toEqual(own === undefined ? [] : [['NODE_COMPILE_CACHE', own]])
-})
+    const env = { TMPDIR: temporary, ...(own && { NODE_COMPILE_CACHE: own }) }
+    const text = execFileSync(process.execPath, ['--input-type=module', '--eval', program], { cwd: temporary, env })
+    const found = Object.entries(JSON.parse(String(text))).filter(([name]) => name.endsWith('COMPILE_CACHE'))
+    expect(found).toEqual(own === undefined ? [] : [['NODE_COMPILE_CACHE', own]])
+  },
+)
 
 test.each([{ NODE_DISABLE_COMPILE_CACHE: '1' }, { NODE_V8_COVERAGE: 'coverage' }, { TMPDIR: 'missing' }])(
   'none with %j',

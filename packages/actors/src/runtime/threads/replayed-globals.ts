@@ -41,7 +41,7 @@ const TEMPORAL_CLOCKS = Object.entries({
 const BYTE_SOURCES = ['randomBytes', 'randomInt', 'randomFillSync'] as const
 const carrier = { asyncContext }
 
-/** The values of the synchronous call that is running. */
+/** The replayed time and random numbers of the synchronous call that is running. */
 let ofCall: ReplayedValues | undefined
 /** How many workflow functions are running. At 0, reads of time and random numbers skip the async context lookup. */
 let reactions = 0

@@ -49,14 +49,17 @@ test.for([
   { gib: 4, offload: {}, maxThreads: 8, heapMb: 307 },
   { gib: 4, offload: { maxThreads: 2, resourceLimits: { stackSizeMb: 8 } }, maxThreads: 2, heapMb: 1_228 },
   { gib: 0.5, offload: { minThreads: 3 }, maxThreads: 3, heapMb: 128 },
-])('the thread pool of run() fits into a container of $gib GiB with $offload', ({ gib, offload, maxThreads, heapMb }) => {
-  vi.spyOn(process, 'constrainedMemory').mockReturnValue(gib * GIB)
-  machine.bytes = 64 * GIB
-  expect(checkSystemOptions({ offload }).offload).toMatchObject({
-    maxThreads,
-    resourceLimits: { ...offload.resourceLimits, maxOldGenerationSizeMb: heapMb },
-  })
-})
+])(
+  'the thread pool of run() fits into a container of $gib GiB with $offload',
+  ({ gib, offload, maxThreads, heapMb }) => {
+    vi.spyOn(process, 'constrainedMemory').mockReturnValue(gib * GIB)
+    machine.bytes = 64 * GIB
+    expect(checkSystemOptions({ offload }).offload).toMatchObject({
+      maxThreads,
+      resourceLimits: { ...offload.resourceLimits, maxOldGenerationSizeMb: heapMb },
+    })
+  },
+)
 
 test('the thread pool of run() is not reduced outside a container, or with an explicit limit', () => {
   machine.bytes = GIB

@@ -193,7 +193,7 @@ export async function closeIdleUntil(server: Server, closed: Promise<object | tr
     if (!server.listening) (server as { closeIdleConnections?(): void }).closeIdleConnections?.()
 }
 
-/** Throws InvalidCall. */
+/** Validates the options of `leaveOnSignal`. Throws InvalidCall. */
 export function checkSignalOptions(options: SignalOptions): void {
   checkOptions('leaveOnSignal', options, ['deadline', 'delay', 'probes', 'servers', 'after'])
   const { deadline = DEFAULT_DEADLINE_MS, delay = 0, probes = 0, servers = [], after = () => {} } = options

@@ -69,7 +69,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   isAuthor = false
   /** Tells whether this replica leads, and is applying what earlier leaders have proposed. */
   isTakingOver = (): boolean => false
-  /** True from a `fill` until the guard has taken a snapshot of it. */
+  /** True from filling in the defaults of added fields until the guard has taken a snapshot of the result. */
   hasFilled = false
   /** The `fill` that precedes an entry, by this leader's choice or by a checksum. */
   #earlyFill: Checksum['fill'] = undefined

@@ -58,7 +58,7 @@ export class KeyedAnswers {
   /** The idempotency keys whose answers were evicted. A repeat with such a key is refused instead of running again. */
   readonly #dropped: RecentKeys
   readonly #retentionMs: number
-  /** The chosen keys that have left this table. */
+  /** The answers for caller-chosen idempotency keys, which are kept for days after they have left this table. */
   #archive: KeyedAnswers | undefined = undefined
   #bytes = 0
   /**

@@ -20,7 +20,9 @@ export const MAX_ROOM: number = 2 ** 28
 /** Reduces a sum of the counts in reports to a small signed number, since those wrap at 30 bits. */
 export const wrappedTries = (count: number): number => (count << 2) >> 2
 
-/** Prepares a home for other threads. Only a buffer that blocks senders needs a Room and a RingControl. */
+/**
+ * Prepares a channel's home for use by other threads. Only a buffer that blocks senders needs a Room and a RingControl.
+ */
 export function equip(home: Home, known?: number): void {
   if (home.core.platform.ringMemory !== undefined) home.preview = new Preview(home)
   if (home.capacity === 0 || home.overflow !== 'wait') return

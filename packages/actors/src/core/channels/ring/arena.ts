@@ -48,7 +48,7 @@ export class Arena {
   readonly threads: ArenaThreads
   readonly #slabBytes: number
   readonly #slabShift: number
-  /** Half the arena, since its tables leave no room for a larger power of two. Sizes up to this are safe to shift. */
+  /** The largest block: half the arena, as its tables leave no room for a larger power of two. Safe to shift. */
   readonly #maxBlockBytes: number
   readonly #slabs = new Array<Slab | undefined>(SLABS).fill(undefined)
   /** This thread's slabs that have a free block, by the binary logarithm of their block size. */
@@ -159,5 +159,5 @@ export class Arena {
   }
 }
 
-/** Rounds up. `count` is from 1 to 2^32. */
+/** The binary logarithm, rounded up. `count` is from 1 to 2^32. */
 export const log2 = (count: number): number => 32 - Math.clz32(count - 1)

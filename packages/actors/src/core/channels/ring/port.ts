@@ -36,7 +36,9 @@ const MIN_CAPACITY_FOR_NAPS = 16
 const MAX_UNCHECKED_OPERATIONS = 32
 /** After a poll for an answer has failed, the next ones are skipped. Their number doubles with each failure, up to this. */
 const MAX_SKIPPED_POLLS = 1024
-/** A waiter goes to the home once its thread has been late for so long in all, each time losing its turn. */
+/**
+ * A waiting operation is passed to the channel's home once its slow thread has cost it its turn for this long in all.
+ */
 const MAX_LATE_MS = 50
 /** The delay before a select that another channel has claimed is tried again. */
 const CLAIM_RETRY_MS = 1
@@ -264,7 +266,9 @@ export class Port implements Way<Wait> {
     if (queue.first !== undefined || remoteWaits > 0 || queue.held !== undefined) return Infinity
     return this.#reservedForEarlierWaiters(side, undefined)
   }
-  /** Overdue threads never keep all slots, or they would stop the other senders. */
+  /**
+   * Counts the slots kept for earlier waiters. Overdue threads never keep all, or they would block the other senders.
+   */
   #reservedForEarlierWaiters(side: Side, arrival: number | undefined): number {
     const reserved = this.#seats.reservedForSeniors(side, arrival, this.#core.platform.now())
     return reserved === Infinity ? reserved : Math.min(reserved, this.#chan.capacity >> 1)

@@ -52,7 +52,7 @@ const GROWTH = 4
 
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */
 const TAG_BITS = 2
-/** A value may take this share of the arena. A larger one takes the home's way, whose memory goes back to the system. */
+/** The share of the arena that one value may take. A larger one goes by the home's heap, which frees its memory. */
 const MAX_VALUE_SHARE = 1 / 16
 /** Up to this many bytes, a loop copies faster than a call. */
 const MAX_LOOP_COPY_BYTES = 96

@@ -51,7 +51,9 @@ export class RingHold {
   isRetired = false
   /** True while the thread may have something to free. */
   needsSweep = false
-  /** Seals a ring that has grown, so that a small one follows it. Only the home's hold of a ring that can grow has this. */
+  /**
+   * Closes a grown ring, so that a small one replaces it. Set only on the home's thread, and only if the ring can grow.
+   */
   shrink: (() => void) | undefined = undefined
   /** The number of values that had been received when `tidy` last saw it change, and the time of that. */
   lastUse: { readonly received: number; readonly at: number } | undefined = undefined

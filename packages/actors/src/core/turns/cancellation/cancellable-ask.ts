@@ -78,7 +78,10 @@ export class CancellableAsk extends TimerNode implements Asker {
   reason: TroupeError | undefined = undefined
   /** True from the start of the turn until it ends or pipes. All its waits are then taken to be awaited. */
   ownsWork = false
-  /** True once the turn has sent anything after it took a value. It may have passed that on, which must then not go back. */
+  /**
+   * True once the turn has sent anything after taking a channel value, which may thus be passed on, and must not
+   * return.
+   */
   #hasSent = false
   /** The values that the turn has taken from channels, which would be lost with its reply. */
   readonly #taken: { readonly chan: Source; readonly value: unknown }[] = []
@@ -125,7 +128,7 @@ export class CancellableAsk extends TimerNode implements Asker {
     if (this.#taken.length > 0) this.cell.core.cancellations.noteReceived(this.key, this.#takenValuesIn(value))
     this.#caller.reply(value, from, method)
   }
-  /** Finds none unless the reply holds all, and the turn has used no shield, in which it would have done their work. */
+  /** Finds the turn's channel values in its reply. None unless the reply holds all, and the turn has used no shield. */
   #takenValuesIn(reply: unknown): RepliedValue[] {
     if (this.#hasSent || this.#turn!.shields !== undefined) return []
     const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []

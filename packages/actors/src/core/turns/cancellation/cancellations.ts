@@ -32,7 +32,7 @@ export class Cancellations {
   readonly #early = new Map<string, number>()
   /** When the last early cancellation lapses. An ask that reaches this thread later needs no look-up. */
   earlyUntil = -Infinity
-  /** The latest asks whose turns have taken values from channels, each with those that its reply holds. */
+  /** The latest asks whose turns have taken values from channels, each with the values that its reply holds. */
   readonly #received = new Map<string, readonly RepliedValue[]>()
   readonly #core: TurnThread
 

@@ -57,9 +57,12 @@ export class Mailbox {
   #slots: unknown[] = new Array<unknown>(MIN_SLOTS).fill(undefined)
   #first = 0
   #mask = MIN_SLOTS - 1
-  /** The number of messages in the ring. */
+  /** The number of messages in the ring buffer, without the packed ones. */
   #length = 0
-  /** The messages behind those of the ring. Undefined if there are none. */
+  /**
+   * The messages that are serialized outside the heap. They follow those in the ring buffer. Undefined if there are
+   * none.
+   */
   #packed: PackedMessages | undefined = undefined
   readonly #budget: MessageBudget
   readonly #packer: ArgumentPacker

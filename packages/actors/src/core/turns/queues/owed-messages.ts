@@ -17,7 +17,10 @@ import type { Mailbox } from './mailbox.ts'
 /** True if the actor passes messages on to others, as a proxy, a shard or the router of a pool does. */
 export const isRouter = ({ loaded, extra }: Cell): boolean => loaded?.isRouter === true || extra?.group !== undefined
 
-/** False for goroutines, and for the other parts of a host, whose protocols repeat a message that is lost. */
+/**
+ * True if a stop must wait for the actor's messages. Not so for goroutines, or for parts of a host that resend lost
+ * ones.
+ */
 export function hasUsersMessages(cell: Cell): boolean {
   if (cell.extra?.run !== undefined) return false
   const traits = traitsOf(cell.address.protocol)
