@@ -52,6 +52,20 @@ describe('the work for a value does not grow with the backlog', () => {
       expect(hasRing(home!)).toBe(true)
     }))
 
+  test('a backlog that has stayed at its home gets a ring again if another thread polls it', () =>
+    onRings(async cores => {
+      const [home, sender, receiver] = everywhere<number>(cores, 5_000)
+      for (const n of upTo(5_000)) await sender!.send(n)
+      for (const _ of upTo(2)) {
+        chanOf(receiver!).putBack((await receiver!.receive()).value)
+        await cores.sim.sleep(100)
+      }
+      expect(hasRing(home!)).toBe(false)
+      expect(receiver!.tryReceive()).toEqual({ value: 0 })
+      await cores.sim.sleep(20)
+      expect(upTo(4_999).map(() => receiver!.tryReceive()?.value)).toEqual(upTo(5_000).slice(1))
+    }))
+
   test.each([1, 2])('the values of a grown ring stay in order if thread %i is lost', lost =>
     onRings(async cores => {
       cores.sim.on('threadLost', () => {})

@@ -33,6 +33,21 @@ for (const ground of [inSimulations, acrossNodes]) {
   })
 }
 
+test('tries between the receives from another node do not throw, nor those after the last value', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const system = cluster.system('a')
+      const channel = await system.go(fill(3, 3), { on: node('b') }).done
+      for (const value of [0, 1, 2]) {
+        expect(channel.tryReceive() ?? (await channel.receive())).toEqual({ value })
+        await system.sleep(100)
+      }
+      for (let tries = 0; tries < 5; tries++, await system.sleep(100)) expect(channel.tryReceive()).toBeUndefined()
+    },
+    { nodes: 2 },
+  ))
+
 test('a poll that misses a value on another node throws, and one that waits for the end does not', () =>
   simulateNodes(
     1,

@@ -41,6 +41,43 @@ describe.each([0, 1])('the first tries find the values of thread %i, although th
     }))
 })
 
+test('tries take the whole backlog of a channel with overflow in one loop', () =>
+  onRings(async cores => {
+    const [home, , poller] = endsOf<string>(cores, { capacity: 1_000, overflow: 'dropOldest' })
+    const lines = upTo(1_200).map(String)
+    for (const line of lines) home!.trySend(line)
+    await cores.sim.sleep(20)
+    expect(upTo(1_001).map(() => poller!.tryReceive()?.value)).toEqual([...lines.slice(200), undefined])
+    await cores.sim.sleep(20)
+    expect(home!.tryReceive()).toBeUndefined()
+  }))
+
+test('a thread that polls all the time gets the values of a backlog that is too large to move', () =>
+  onRings(async cores => {
+    const [home, , poller] = endsOf<number>(cores, { capacity: 5_000, overflow: 'dropOldest' })
+    for (const n of upTo(5_000)) home!.trySend(n)
+    const values: number[] = []
+    for (const _ of upTo(60)) {
+      const got = poller!.tryReceive()
+      if (got !== undefined) values.push(got.value!)
+      await cores.sim.sleep(1)
+    }
+    expect(values.slice(0, 5)).toEqual(upTo(5))
+  }))
+
+test('polling gets the values of several waiting selects, and does not throw', () =>
+  onRings(async cores => {
+    const [home, other, poller] = endsOf<number>(cores, {})
+    const sends = [select({ it: home!.sending(1) }), home!.send(2), select({ it: other!.sending(3) })]
+    const values: number[] = []
+    while (values.length < 3) {
+      await cores.sim.sleep(20)
+      for (let got; (got = poller!.tryReceive());) values.push(got.value!)
+    }
+    await Promise.all(sends)
+    expect(values).toEqual([1, 2, 3])
+  }))
+
 test('a channel end that a try has taken from a waiting sender works', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<Channel<number>>(cores, {})

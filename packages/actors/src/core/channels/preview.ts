@@ -4,14 +4,16 @@
 //
 // Invariants:
 // - The home ends the preview before it changes or takes a value or a sender. It then removes those that tries have taken.
-// - A preview that lacks values is sealed, so a try that has emptied it knows that it cannot reach the next one.
-// - The value of a select is alone in its preview. A try holds the select's claim while it takes that value.
+// - A preview that has no room for a value is sealed, so a try that has emptied it knows that it cannot reach the next one.
+// - The value of a select is alone in its preview, and a try holds the select's claim while it takes that value. The
+//   senders behind it get the next preview.
 import { birthOf, type ChannelKey, keyOf, serialOf } from '../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { Alarm } from '../timers.ts'
 import type { Chan } from './channel.ts'
 import { unreachableError } from './errors.ts'
 import type { Home } from './home.ts'
+import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { Gauge } from './ring/gauge.ts'
 import type { RingHold, RingName } from './ring/rings.ts'
 import { type HeldValue, isDetached, packable } from './value.ts'
@@ -20,14 +22,17 @@ import { NOTHING } from './way.ts'
 
 /** A channel gets a preview once it has had no operation for this long. */
 const QUIET_MS = 2
-const MAX_VALUES = 64
+/** A preview starts with this many cells. Of a backlog that is too large to move, it shows only so many values. */
+const FIRST_CELLS = 64
 /** A preview takes no further value once it has this many bytes. */
-const MAX_BYTES = 2 ** 20
+const MAX_BYTES = 4 * 2 ** 20
+/** A large preview delays the next one by 1 ms for each so many values and bytes, so that copying takes little of the time. */
+const PER_MS = { values: 16, bytes: 2 ** 18 }
 
 /** A preview is listed in a gauge of its own, under a key that no channel has. */
 const previewOf = (key: ChannelKey): RingName => ({
   key: keyOf(birthOf(key) + 2 ** 16, serialOf(key)),
-  capacity: MAX_VALUES,
+  capacity: MAX_VALUES_TO_MOVE,
 })
 
 interface Shown {
@@ -41,6 +46,7 @@ export class Preview {
   readonly #home: Home
   readonly #timer = new Alarm(() => (this.#isQuiet ? this.#show() : this.#awaitQuiet()))
   #isQuiet = true
+  #nextAt = 0
   #shown: Shown | undefined = undefined
 
   constructor(home: Home) {
@@ -52,15 +58,20 @@ export class Preview {
     else this.#isQuiet = false
     if (this.#shown !== undefined) this.#end(this.#shown)
   }
+  /** Ends a preview from which tries have taken values. A try that has missed must not keep the channel from being quiet. */
+  endIfUsed(): void {
+    if (this.#shown !== undefined && this.#shown.hold.ring.received > 0) this.interrupt()
+  }
   #awaitQuiet(): void {
     const { timers, platform } = this.#home.core
     this.#isQuiet = true
-    timers.set(this.#timer, platform.now() + QUIET_MS)
+    timers.set(this.#timer, Math.max(this.#nextAt, platform.now() + QUIET_MS))
   }
 
   /** Shows the values ahead of the first try on an end that is being encoded. */
   showSoon(): void {
     const { buffer, senders, core } = this.#home
+    if (core.platform.now() < this.#nextAt) return
     if (buffer.count > 0 || senders.first !== undefined) core.channels.entries.copySoon(() => this.#show())
   }
   #show(): void {
@@ -71,7 +82,7 @@ export class Preview {
     if (peers!.entry.pins === 0 && !peers!.all.some(({ thread }) => thread < FIRST_REMOTE_THREAD)) return
     const entry = previewOf(chan.key!)
     const gauge = Gauge.open(core.platform.gauges, entry.key, 0)
-    const hold = gauge && core.channels.ensureRings().create(entry, MAX_VALUES)
+    const hold = gauge && core.channels.ensureRings().create(entry, FIRST_CELLS)
     if (hold === undefined) return gauge?.release()
     const shown = (this.#shown = { hold, gauge: gauge!, values: [] })
     const isWhole = this.#fill(shown)
@@ -79,19 +90,21 @@ export class Preview {
     if (!isWhole) hold.ring.seal()
     gauge!.lend(hold.seats.address, core.platform.thread, 0)
   }
-  /** Returns true if the preview has all values that a receiver could get now. */
+  /** Returns false if the preview ends at a value that it cannot hold. */
   #fill(shown: Shown): boolean {
     const { core, buffer, senders } = this.#home
     const { hold, values } = shown
     const { entries, rings } = core.channels
     const scratch = rings!.outgoing
     let sender = buffer.count === 0 ? senders.first : undefined
+    let bytes = 0
     try {
-      for (let bytes = 0; sender !== undefined || values.length < buffer.count; sender = sender?.next) {
+      for (; sender !== undefined || values.length < buffer.count; sender = sender?.next) {
         const value = sender === undefined ? buffer.at(values.length) : sender.value
         const isSelect = sender !== undefined && (sender.claimAt >= 0 || sender.local !== undefined)
-        if (bytes >= MAX_BYTES || sender?.needsHold || isDetached(value) || (isSelect && values.length > 0))
-          return false
+        if (isSelect && values.length > 0) return true
+        const isFull = bytes >= MAX_BYTES || (values.length === FIRST_CELLS && buffer.count > MAX_VALUES_TO_MOVE)
+        if (isFull || sender?.needsHold || isDetached(value)) return false
         sender?.local?.publish()
         scratch.encode(core, packable(value))
         // A user's codec may have used the channel.
@@ -103,13 +116,14 @@ export class Preview {
         bytes += scratch.end - scratch.start
         if (!isSelect) continue
         hold.seats.setClaim(sender!.claimAt, sender!.claimWord)
-        return sender!.next === undefined
+        return true
       }
       return true
     } catch {
       return false // A receiver on this thread may not need the codec that has failed.
     } finally {
       scratch.clear()
+      this.#nextAt = core.platform.now() + Math.floor(values.length / PER_MS.values + bytes / PER_MS.bytes)
     }
   }
 

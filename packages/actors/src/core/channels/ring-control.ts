@@ -103,7 +103,7 @@ export class RingControl {
       'home',
       [
         this.#misfits > 0 && 'misfit',
-        this.#copiedValues > 0 && 'copiedBacklog',
+        this.#copiedValues > 0 && home.room!.gauge?.hasPollingPeer !== true && 'copiedBacklog',
         peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
         (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
         (home.pauses > 0 || home.loans !== undefined) && 'returnedValue',
@@ -119,7 +119,7 @@ export class RingControl {
   tryOpen(): boolean {
     const home = this.#home
     const { chan, capacity, room } = home
-    home.preview?.interrupt()
+    if (this.#canOpen()) home.preview?.interrupt()
     this.#isWanted = true
     this.isOpening = this.#canOpen() && home.granted > 0
     if (this.isOpening) home.peers!.revoke()

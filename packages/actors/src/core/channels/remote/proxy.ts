@@ -29,7 +29,7 @@ import { wakeFlushes } from './send-order.ts'
 const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
-const BLIND_POLL = 'a try cannot reach a receiver on another node; use send with a deadline, or select with after(1)'
+const BLIND_POLL = 'a try cannot reach a channel on another node, except to send into its buffer; use send or receive with a deadline, or select with after(1)'
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
@@ -49,6 +49,8 @@ export class Proxy extends TimerNode {
   #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
   #isReportDue = false
+  /** True if a try has missed a value on another node, and this thread has not waited for one since. */
+  #hasMissedValue = false
   #isWatchingRoom = false
   #hasAbandoned = false
   #hasSentClose = false
@@ -153,6 +155,7 @@ export class Proxy extends TimerNode {
   enter(wait: Wait): void {
     const { value } = wait
     this.await(wait)
+    this.#hasMissedValue &&= wait.sends
     if (wait.sends) this.#post(frame.SEND, wait.ticket, packable(value), wait)
     else this.#post(frame.RECEIVE, wait.ticket, undefined, wait)
   }
@@ -207,8 +210,14 @@ export class Proxy extends TimerNode {
 
   /** Takes a value for `tryReceive`, or returns NOTHING. Throws if the home may have one that this thread cannot reach. */
   poll(chan: Chan): HeldValue {
+    this.slots.findGauge()?.notePollingPeer()
     if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takePreviewed(chan)
-    if (this.readiness?.isReportedReady(CAN_RECEIVE) === true) throw unreachableError(chan.id, 'node')
+    if (this.readiness?.isReportedReady(CAN_RECEIVE) !== true) return NOTHING
+    // The home does not report that a value is gone, so only a new report proves that polling is in vain.
+    this.readiness.reset()
+    this.#hasMissedValue = !this.#hasMissedValue
+    if (!this.#hasMissedValue) throw unreachableError(chan.id, 'node')
+    this.core.channels.warnOnce(this.key, BLIND_POLL)
     return NOTHING
   }
   /** Makes the home end a preview that a try has used. Further tries of the running code can use it first. */
