@@ -68,6 +68,15 @@ test('the spare thread separates no stages of a pipeline without a capacity, but
   expect(await outputOf(2, '', body)).toBe('1 1\n2 1\n2')
 })
 
+test.each([
+  ['that only receive from one channel', 2, 'stage(500, chan.receiver), meet(gate, 1, 0, chan.receiver)'],
+  ['that only send to one channel', 2, 'stage(500, chan.sender), meet(gate, 1, 0, chan.sender)'],
+  ['of a pipeline, if there are more than two cores', 3, 'stage(900, chan), stage(900, chan, next), stage(0, next)'],
+])('the spare thread starts for goroutines %s', async (_, cores, calls) => {
+  const body = `const [chan, next] = times(2, () => system.channel())\nawait system.goAll([${calls}])`
+  expect(await outputOf(cores, '', body)).toBe(`${cores}`)
+})
+
 test('a system with the option threads starts no spare thread', async () => {
   const body = 'console.log(...await system.goAll(times(2, () => meet(gate, 3, 200))))'
   expect(await outputOf(2, 'threads: 1', body)).toBe('false false\n1')

@@ -44,7 +44,7 @@ export class GoroutinePlacement {
   }
 
   chooseThread(protocol: number, args: readonly unknown[]): number {
-    const channels = channelsIn(args)
+    const channels = [...channelsIn(args).keys()]
     const thread = this.#choose(protocol, channels)
     const start: Start = { serial: this.#starts++, protocol, thread, channels: channels.length }
     for (const [index, chan] of channels.entries()) {

@@ -5,9 +5,11 @@
 //
 // Invariants:
 // - Idle actors are no load, and other goroutines that wait only break ties.
-// - The spare thread does not separate the stages of a pipeline without a capacity, as each value would take a round trip.
+// - Stages that a channel without a capacity connects share a thread, if the only other one is the spare thread. Otherwise
+//   each value would take a round trip.
 import type { Chan } from '../channels/channel.ts'
-import { End } from '../channels/ends.ts'
+import { End, sidesOf } from '../channels/ends.ts'
+import { BOTH_SIDES } from '../channels/moves/sides.ts'
 import { SpareThread, type Started } from './spare-thread.ts'
 import type { GoroutineThread } from './thread.ts'
 
@@ -15,8 +17,8 @@ import type { GoroutineThread } from './thread.ts'
 const STARTING_MS = 100
 /** The workers of a team must not share a thread only because their producer has just started on another. */
 const TWIN_WEIGHT = 2
-/** A load that outweighs any real one. */
-const SEPARATION_WEIGHT = 2 ** 30
+/** The main thread, one worker and the spare thread. With more workers, stages are spread anyway. */
+const THREADS_ON_TWO_CORES = 3
 /** The search for channels looks at this many values of a goroutine's arguments, the outermost first. */
 const MAX_SEARCHED_VALUES = 256
 
@@ -24,6 +26,7 @@ const MAX_SEARCHED_VALUES = 256
 interface ChannelUser {
   readonly protocol: number
   readonly index: number
+  readonly sides: number
   readonly started: Started
 }
 
@@ -62,16 +65,18 @@ export class GoroutineSpread {
 
   /**
    * Starts a goroutine by calling `start`, with a thread if it is the next stage of a pipeline without a capacity. It is, if it
-   * shares such a channel with a running goroutine, and is not a further worker on one.
+   * can exchange values with a running goroutine through such a channel, and is not a further worker on one.
    */
   startStage(protocol: number, args: readonly unknown[], start: (thread?: number) => Started): Started {
-    const channels = channelsIn(args).filter(({ capacity }) => capacity === 0)
-    const users = channels.map(chan => this.#users.get(chan) ?? this.#users.set(chan, new Set()).get(chan)!)
+    const { platform } = this.#core
+    if (platform.threads > THREADS_ON_TWO_CORES) return start()
+    const channels = [...channelsIn(args)].filter(([{ capacity }]) => capacity === 0)
+    const users = channels.map(([chan]) => this.#users.get(chan) ?? this.#users.set(chan, new Set()).get(chan)!)
     const isWorker = users.some((all, at) => all.values().some(user => user.protocol === protocol && user.index === at))
-    const [partner] = (!isWorker && users.find(all => all.size > 0)) || []
-    const started = start(partner && this.chooseThread(protocol, undefined, partner.started.address.home))
+    const [partner] = (isWorker ? [] : users).values().flatMap((all, at) => all.values().filter(({ sides }) => (sides | channels[at]![1]) === BOTH_SIDES))
+    const started = start(partner && platform.chooseThread(partner.started.address.home))
     for (const [index, all] of users.entries()) {
-      const user = { protocol, index, started }
+      const user = { protocol, index, sides: channels[index]![1], started }
       const remove = (): boolean => all.delete(user)
       all.add(user)
       started.outcome.then(remove, remove)
@@ -79,16 +84,11 @@ export class GoroutineSpread {
     return started
   }
 
-  /**
-   * Returns the least loaded thread for a goroutine of this definition. Among equals, that is `preferred`. It is the spare
-   * thread exactly if `partner` is.
-   */
-  chooseThread(protocol: number, preferred?: number, partner?: number): number {
+  /** Returns the least loaded thread for a goroutine of this definition. Among equals, that is `preferred`. */
+  chooseThread(protocol: number, preferred?: number): number {
     const { platform } = this.#core
     const now = platform.now()
-    const isSpare = (thread: number): boolean => thread === platform.current(platform.threads - 1)
     return platform.chooseThread(undefined, thread => {
-      if (partner !== undefined && isSpare(thread) !== isSpare(partner)) return SEPARATION_WEIGHT
       const placed = (this.#placed[thread] ??= new Placed())
       const rivals = placed.rivalsOf(protocol, now)
       // A thread may be busy for only a moment, so that weighs less than a rival.
@@ -124,18 +124,18 @@ export class GoroutineSpread {
   }
 }
 
-/** Returns the channels among the arguments, also those inside arrays and plain objects. It calls no getter. */
-export function channelsIn(args: readonly unknown[]): Chan[] {
-  const channels = new Set<Chan>()
+/** Returns the channels among the arguments, also in arrays and plain objects, with their ends' sides. It calls no getter. */
+export function channelsIn(args: readonly unknown[]): Map<Chan, number> {
+  const channels = new Map<Chan, number>()
   const values = [...args]
   for (const value of values) {
-    if (value instanceof End) channels.add(End.chanOf(value))
+    if (value instanceof End) channels.set(End.chanOf(value), (channels.get(End.chanOf(value)) ?? 0) | sidesOf(value))
     for (const key of keysOf(value)) {
       if (values.length >= MAX_SEARCHED_VALUES) break
       values.push(Object.getOwnPropertyDescriptor(value, key)?.value)
     }
   }
-  return [...channels]
+  return channels
 }
 function keysOf(value: unknown): Iterable<PropertyKey> {
   if (Array.isArray(value)) return value.keys()
