@@ -35,6 +35,7 @@ export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise
       if (system !== undefined) return system
     } finally {
       if (system === undefined) await hosts?.early?.end()
+      else hosts?.early?.endUnlessTaken()
       await Promise.all((hosts?.workers.splice(0) ?? []).map(worker => worker.end()))
     }
   }

@@ -35,11 +35,9 @@ async function outputOf(defined: keyof typeof DEFINITIONS, body: string, program
   return stdout + stderr
 }
 const CALL = 'console.log(await call(system))\nawait system.close()'
-/** On a busy machine, the start of a system may outlast the worker that waits for its first call. */
-const RETRY = { retry: 2 }
 
 describe.each(['actor', 'run'] as const)('the first thread for %s', defined => {
-  test('starts with the system, and serves the first call', RETRY, async () => {
+  test('starts with the system, and serves the first call', async () => {
     expect(await outputOf(defined, `${PRINT_STARTED}\n${CALL}`)).toBe('1\n1,,,,undefined')
   })
 
@@ -73,6 +71,31 @@ test.each([
   expect(await outputOf('actor', `${change}\n${CALL}`, { before })).toBe(expected)
 })
 
+test('the first thread waits for its call, however long the start of the system takes', async () => {
+  const before = `process.getBuiltinModule('node:module').registerHooks({
+    load(url, context, next) {
+      if (url.endsWith('open-system.js')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100)
+      return next(url, context)
+    },
+  })`
+  expect(await outputOf('actor', `await sleep(1)\n${CALL}`, { before })).toBe('1,,,,undefined')
+})
+
+test.each([
+  ['shows no environment data', `Object.defineProperty(MessagePort.prototype, 'postMessage', { writable: false })`],
+  [
+    'shows a copy of the environment data',
+    `let post = MessagePort.prototype.postMessage
+    const copying = target => function (message, ...rest) {
+      return target.call(this, message?.environmentData ? { ...message, environmentData: new Map(message.environmentData) } : message, ...rest)
+    }
+    Object.defineProperty(MessagePort.prototype, 'postMessage', { get: () => copying(post), set: to => (post = to) })`,
+  ],
+])('the early thread is not used if the runtime %s', async (_, before) => {
+  const body = `setEnvironmentData('key', { value: 'new' })\n${CALL}`
+  expect(await outputOf('actor', body, { before })).toBe('2,new,,,undefined')
+})
+
 test.each<[string, keyof typeof DEFINITIONS, Program, string]>([
   ['that defines nothing', 'nothing', {}, '0'],
   ['with threads: 0', 'run', { options: 'threads: 0' }, '0'],
@@ -99,9 +122,9 @@ describe('a thread that no call uses', () => {
     expect(await outputOf('actor', 'await system.close()', { before })).toBe('0')
   })
 
-  test('does not keep the process alive', RETRY, async () => {
-    const body = `process.once('beforeExit', () => console.log(running()))`
-    expect(await outputOf('actor', body, { options: 'allowExitOnIdle: true' })).toBe('1')
+  test('does not keep the process alive', async () => {
+    const body = `process.once('beforeExit', async () => { ${CALL} })`
+    expect(await outputOf('actor', body, { options: 'allowExitOnIdle: true' })).toBe('1,,,,undefined')
   })
 
   test('does not hide a deadlock', async () => {

@@ -53,7 +53,7 @@ export class EarlyWorker {
   readonly #kind: ThreadKind
   readonly #environmentData: ReadonlyMap<unknown, unknown> | undefined
   readonly #inheritance: string
-  readonly #timer: NodeJS.Timeout
+  #timer: NodeJS.Timeout | undefined
   #unused: TaskWorker | undefined
   #ended: Promise<void> | undefined
 
@@ -63,11 +63,14 @@ export class EarlyWorker {
     this.#kind = kind
     this.#unused = worker
     this.#inheritance = inheritance()
-    this.#timer = setTimeout(() => void this.end(), UNUSED_TIMEOUT_MS).unref()
     // Environment data may hold objects, whose changes cannot be detected.
     if (this.#environmentData?.size !== 0) void this.end()
   }
 
+  /** Call this once the system has started, as no call can need the worker before. */
+  endUnlessTaken(): void {
+    if (this.#unused !== undefined) this.#timer = setTimeout(() => void this.end(), UNUSED_TIMEOUT_MS).unref()
+  }
   /** Returns the worker at most once. Undefined means that the caller must start its own. */
   take(kind: ThreadKind): TaskWorker | undefined {
     if (kind !== this.#kind || this.#unused === undefined) return undefined

@@ -3,14 +3,14 @@
 //
 // Invariant: on a runtime that lacks one of them, its function returns a neutral value.
 import type { Server, Socket } from 'node:net'
-import { MessagePort } from 'node:worker_threads'
+import { MessagePort, setEnvironmentData } from 'node:worker_threads'
 
 /** The servers, sockets and ports that keep this thread alive. The public list has only the names of their types. */
 export const activeHandles = (): object[] => (process as { _getActiveHandles?(): object[] })._getActiveHandles?.() ?? []
 
 /**
  * Calls `start`, which must create a worker at once, and returns the live map of `setEnvironmentData`. No API lists that
- * map, but Node.js posts it to each new worker.
+ * map, but Node.js posts it to each new worker. Returns undefined if the runtime posts nothing of the kind, or a copy.
  */
 export function environmentDataOf(start: () => void): ReadonlyMap<unknown, unknown> | undefined {
   const { prototype } = MessagePort
@@ -25,7 +25,11 @@ export function environmentDataOf(start: () => void): ReadonlyMap<unknown, unkno
   } finally {
     Reflect.set(prototype, 'postMessage', post)
   }
-  return data
+  const probe = 'troupe:probe'
+  setEnvironmentData(probe, true)
+  const isLive = data?.has?.(probe) === true
+  setEnvironmentData(probe, undefined) // deletes the key
+  return isLive ? data : undefined
 }
 
 /** True after `server.unref()`. A server has no `hasRef`. */
