@@ -73,7 +73,9 @@ export class GoroutineSpread {
     const channels = [...channelsIn(args)].filter(([{ capacity }]) => capacity === 0)
     const users = channels.map(([chan]) => this.#users.get(chan) ?? this.#users.set(chan, new Set()).get(chan)!)
     const isWorker = users.some((all, at) => all.values().some(user => user.protocol === protocol && user.index === at))
-    const [partner] = (isWorker ? [] : users).values().flatMap((all, at) => all.values().filter(({ sides }) => (sides | channels[at]![1]) === BOTH_SIDES))
+    const [partner] = (isWorker ? [] : users)
+      .values()
+      .flatMap((all, at) => all.values().filter(({ sides }) => (sides | channels[at]![1]) === BOTH_SIDES))
     const started = start(partner && platform.chooseThread(partner.started.address.home))
     for (const [index, all] of users.entries()) {
       const user = { protocol, index, sides: channels[index]![1], started }

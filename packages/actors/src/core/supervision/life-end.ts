@@ -2,12 +2,12 @@
 // `stopping` hook outlast its signal.
 //
 // Invariant: a release is sent before anybody hears of the stop, and before that last code requests the same thing.
-import { type Cell, NO_STATE } from '../turns/cell.ts'
+import type { Cell } from '../turns/cell.ts'
 
 /** Returns false unless the actor stops or restarts, and has such code. `resource` names what is held. */
 export function deferRelease(cell: Cell, resource: string, release: () => void): boolean {
-  const { status, state, loaded } = cell
-  if (status !== 'stopping' && !(status === 'waiting' && state !== NO_STATE)) return false
+  const { status, hasState, loaded } = cell
+  if (status !== 'stopping' && !(status === 'waiting' && hasState)) return false
   const extra = cell.ensureExtra()
   const hasChildren = extra.firstChild !== undefined || Boolean(extra.remoteChildren?.size)
   if (!hasChildren && loaded!.behavior.stopping === undefined) return false

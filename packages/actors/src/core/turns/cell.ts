@@ -99,6 +99,9 @@ export class Cell implements LiveActor {
     if (turn !== undefined) return turn === this.core.spare ? turn : undefined
     return beside.size === 1 ? beside.values().next().value : undefined
   }
+  get hasState(): boolean {
+    return this.state !== NO_STATE
+  }
   get isLeaving(): boolean {
     const { status, extra } = this
     if (status === 'stopped' || status === 'moved') return true

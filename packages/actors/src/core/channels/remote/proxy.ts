@@ -29,7 +29,8 @@ import { wakeFlushes } from './send-order.ts'
 const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
-const BLIND_POLL = 'a try cannot reach a channel on another node, except to send into its buffer; use send or receive with a deadline, or select with after(1)'
+const BLIND_POLL =
+  'a try cannot reach a channel on another node, except to send into its buffer; use send or receive with a deadline, or select with after(1)'
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
