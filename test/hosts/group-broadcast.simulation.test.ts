@@ -97,7 +97,7 @@ test.for(KINDS.flatMap(kind => SEEDS.map(seed => ({ kind, seed }))))(
 
 // With seed 8, the replacement of a shard answers.
 test.for([...new Set([...SEEDS, 8])])(
-  'a kill leaves no key out that the broadcast may have reached, and none gets it twice: seed %i',
+  'when a node is killed, a broadcast reports each key that it may have reached, and no key gets it twice: seed %i',
   seed =>
     simulateNodes(seed, async cluster => {
       const a = cluster.system('a')
@@ -148,7 +148,7 @@ test.for(SEEDS)('each node gets each broadcast once and in order, and a join or 
   }),
 )
 
-test('an unreachable shard or node is named, and the others reply before its deadline', () =>
+test('a broadcast names an unreachable shard or node, and the others reply before its deadline', () =>
   simulateNodes(1, async cluster => {
     const a = cluster.system('a')
     const [group, nodes] = [await a.spawn(sharded(member)), await a.spawn(perNode(member, { name: 'n' }))]
@@ -187,7 +187,7 @@ test('a key that refuses or is late is named, and awaiting the broadcast rejects
     broadcast.tell(group, 'add', 'one')
   }))
 
-test('replies wait at their shards until they are read, and are freed when the reader leaves or falls silent', () =>
+test('the replies to a broadcast wait at their shards until they are read, and are freed when the reader leaves or stops reading', () =>
   simulate(
     1,
     async sim => {

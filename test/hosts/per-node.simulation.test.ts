@@ -42,7 +42,7 @@ const holder = behavior(import.meta, {
 })
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n)
 
-test('without a cluster there is one actor, which starts again after a stop and keeps its waiting messages', () =>
+test('without a cluster perNode runs one actor, which starts again after a stop and keeps its waiting messages', () =>
   simulate(1, async sim => {
     const ref = await sim.spawn(perNode(local, { init: 'x' }))
     expect(log).toEqual(['spawned undefined'])
@@ -60,7 +60,7 @@ test('without a cluster there is one actor, which starts again after a stop and 
     expect(() => perNode(sharded(local) as never)).toThrow('has a host already')
   }))
 
-test.for([1, 2, 3])('one spawn starts an actor on each node, and rolling restarts keep it so: seed %i', seed =>
+test.for([1, 2, 3])('one spawn of perNode starts an actor on each node, also after rolling restarts: seed %i', seed =>
   simulateNodes(
     seed,
     async cluster => {
@@ -83,7 +83,7 @@ test.for([1, 2, 3])('one spawn starts an actor on each node, and rolling restart
   ),
 )
 
-test('a call to a node that is gone or unknown has not run, and one to its successor arrives', () =>
+test('a perNode call to a removed or unknown node fails without running, and one to a restarted node arrives', () =>
   simulateNodes(1, async cluster => {
     const a = cluster.system('a')
     const ref = await a.spawn(perNode(local))
@@ -126,7 +126,7 @@ test('no ref but that of a perNode group has the method at', () =>
     expect(others.map(one => 'at' in one)).toEqual([false, false, false])
   }))
 
-test('a ref that is sent, moved or stored reaches the node of its holder', () =>
+test('a perNode ref that is sent, moved or stored reaches the actor on the node of its holder', () =>
   simulateNodes(1, async cluster => {
     const a = cluster.system('a')
     const ref = await a.spawn(perNode(local))
@@ -158,7 +158,7 @@ test.for([1, 2, 3])('after its thread is lost, the actor continues from its chec
   }),
 )
 
-test('the actor goes on while its node is cut off', () =>
+test('a perNode actor keeps running while its node is cut off', () =>
   simulateNodes(1, async cluster => {
     const c = cluster.system('c')
     const ref = await c.spawn(perNode(local))

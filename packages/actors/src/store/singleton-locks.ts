@@ -17,7 +17,7 @@ export type SingletonStanding = 'first' | 'behind' | 'lost'
 
 export class SingletonLocks {
   readonly #places = new Map<string, { askedAt: number; standing: SingletonStanding; losesAt?: number }>()
-  readonly #firstView = Promise.withResolvers<void>()
+  readonly #firstPresenceView = Promise.withResolvers<void>()
   #isAlone = false
 
   /** A singleton's shard calls this every second, also while its actor runs. */
@@ -25,7 +25,7 @@ export class SingletonLocks {
     const place = this.#places.get(name) ?? { askedAt: now, standing: 'behind' }
     this.#places.set(name, place)
     place.askedAt = now
-    await this.#firstView.promise
+    await this.#firstPresenceView.promise
     if (this.#isAlone) return (place.standing = 'first')
     const { standing } = place
     if (standing === 'lost') place.standing = 'behind'
@@ -39,7 +39,7 @@ export class SingletonLocks {
     lock: (requests: LockRequest[]) => Promise<LockAnswer[]>,
   ): Promise<void> {
     this.#isAlone = mode === 'alone'
-    this.#firstView.resolve()
+    this.#firstPresenceView.resolve()
     if (mode !== 'shared' || this.#places.size === 0) return
     const requests = Array.from(this.#places, ([key, { askedAt }]): LockRequest => ({
       group: GROUP,

@@ -164,7 +164,7 @@ class HostCheck {
     if (isKill) this.#keptFrom = this.#calls.length
     // A host that keeps no order may answer before it has the sender's earlier calls.
     if (!this.#isOrdered) await [...this.#senders.values()][0]!.system.sleep(8 * POLL_MS)
-    for (const [sender, key, entries] of await this.#readAll()) this.#checkEntries(sender, key, entries)
+    for (const [sender, key, entries] of await this.#readAll()) this.#checkRecordedCalls(sender, key, entries)
     for (const [number, { isSafe, error }] of this.#calls.entries())
       if (number >= first && isSafe && error !== undefined)
         this.#fail(`fails a call although no node was lost: ${this.#describe(number)} failed with ${messageOf(error)}`)
@@ -201,7 +201,7 @@ class HostCheck {
     return await Promise.all([...this.#senders.values()].flatMap(sender => KEYS.map(key => read(sender, key))))
   }
 
-  #checkEntries(reader: Sender, key: string, entries: readonly Entry[]): void {
+  #checkRecordedCalls(reader: Sender, key: string, entries: readonly Entry[]): void {
     const latest = new Map<Sender, number>()
     for (const [number, mark] of entries) {
       const call = this.#calls[number]!

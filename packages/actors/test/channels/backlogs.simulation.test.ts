@@ -80,16 +80,18 @@ describe('the work for a value does not grow with the backlog', () => {
   )
 })
 
-test.each([1_025, 2_000, 20_000, 2 ** 40])('a backlog passes a blocked home, with capacity %i', capacity =>
-  onRings(async cores => {
-    const [, sender, receiver] = everywhere<number>(cores, capacity)
-    const count = Math.min(capacity, 7_000)
-    block(cores, 0)
-    for (const n of upTo(count)) expect(sender!.trySend(n)).toBe(true)
-    expect(sender!.trySend(count)).toBe(count < capacity)
-    sender!.close()
-    expect(await Array.fromAsync(receiver!)).toEqual(upTo(count + Number(count < capacity)))
-  }),
+test.each([1_025, 2_000, 20_000, 2 ** 40])(
+  "a channel's backlog is delivered while the thread that owns the channel is blocked, with capacity %i",
+  capacity =>
+    onRings(async cores => {
+      const [, sender, receiver] = everywhere<number>(cores, capacity)
+      const count = Math.min(capacity, 7_000)
+      block(cores, 0)
+      for (const n of upTo(count)) expect(sender!.trySend(n)).toBe(true)
+      expect(sender!.trySend(count)).toBe(count < capacity)
+      sender!.close()
+      expect(await Array.fromAsync(receiver!)).toEqual(upTo(count + Number(count < capacity)))
+    }),
 )
 
 describe.each([1, 2, 128, 3_000])('a sender on a blocked thread, with capacity %i,', capacity => {

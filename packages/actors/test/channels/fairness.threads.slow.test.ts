@@ -48,7 +48,7 @@ test('tries between the receives from another node do not throw, nor those after
     { nodes: 2 },
   ))
 
-test('a poll that misses a value on another node throws, and one that waits for the end does not', () =>
+test('a tryReceive loop throws if the next value is on another node, but not if it only waits for the close', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -12,34 +12,37 @@ function endsOf<T>(cores: Cores, options: ChannelOptions): Channel<T>[] {
   return [home, cores.give(home, 1), cores.give(home, 2)]
 }
 
-describe.each([0, 1])('the first tries find the values of thread %i, although the home is blocked', from => {
-  test.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('with the options %o', options =>
-    onRings(async cores => {
-      const ends = endsOf<object>(cores, options)
-      const sends = upTo(3).map(n => ends[from]!.send({ n }))
-      await cores.sim.sleep(20)
-      const release = block(cores, 0)
-      expect(trySelect({ it: ends[2]!.receiving() })?.value).toEqual({ n: 0 })
-      expect(upTo(3).map(() => ends[2]!.tryReceive()?.value)).toEqual([{ n: 1 }, { n: 2 }, undefined])
-      release()
-      await Promise.all(sends)
-      ends[from]!.close()
-      expect(await Array.fromAsync(ends[0]!)).toEqual([])
-    }),
-  )
+describe.each([0, 1])(
+  "the first calls of tryReceive find the values of thread %i, although the channel's own thread is blocked",
+  from => {
+    test.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('with the options %o', options =>
+      onRings(async cores => {
+        const ends = endsOf<object>(cores, options)
+        const sends = upTo(3).map(n => ends[from]!.send({ n }))
+        await cores.sim.sleep(20)
+        const release = block(cores, 0)
+        expect(trySelect({ it: ends[2]!.receiving() })?.value).toEqual({ n: 0 })
+        expect(upTo(3).map(() => ends[2]!.tryReceive()?.value)).toEqual([{ n: 1 }, { n: 2 }, undefined])
+        release()
+        await Promise.all(sends)
+        ends[from]!.close()
+        expect(await Array.fromAsync(ends[0]!)).toEqual([])
+      }),
+    )
 
-  test('if the sender is a select, whose timeout then cannot win', () =>
-    onRings(async cores => {
-      const ends = endsOf<number>(cores, {})
-      const sent = select({ it: ends[from]!.sending(7), late: after(30) })
-      await cores.sim.sleep(20)
-      const release = block(cores, 0)
-      expect(upTo(2).map(() => ends[2]!.tryReceive()?.value)).toEqual([7, undefined])
-      await cores.sim.sleep(20)
-      release()
-      expect(await sent).toEqual({ case: 'it' })
-    }))
-})
+    test('if the sender is a select, whose timeout then cannot win', () =>
+      onRings(async cores => {
+        const ends = endsOf<number>(cores, {})
+        const sent = select({ it: ends[from]!.sending(7), late: after(30) })
+        await cores.sim.sleep(20)
+        const release = block(cores, 0)
+        expect(upTo(2).map(() => ends[2]!.tryReceive()?.value)).toEqual([7, undefined])
+        await cores.sim.sleep(20)
+        release()
+        expect(await sent).toEqual({ case: 'it' })
+      }))
+  },
+)
 
 test('tries take the whole backlog of a channel with overflow in one loop', () =>
   onRings(async cores => {
@@ -78,7 +81,7 @@ test('polling gets the values of several waiting selects, and does not throw', (
     expect(values).toEqual([1, 2, 3])
   }))
 
-test('a channel end that a try has taken from a waiting sender works', () =>
+test('a channel end that tryReceive has taken from a waiting sender is usable', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<Channel<number>>(cores, {})
     const replies = cores.channel<number>(0)
@@ -88,7 +91,7 @@ test('a channel end that a try has taken from a waiting sender works', () =>
     expect(await replies.receive()).toEqual({ value: 7 })
   }))
 
-test('a try throws if it cannot reach the next value, which stays in the channel', () =>
+test('tryReceive throws if it cannot reach the next value, which stays in the channel', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<string>(cores, { capacity: 4 })
     for (const value of ['small', LARGE]) await home!.send(value)
@@ -98,7 +101,7 @@ test('a try throws if it cannot reach the next value, which stays in the channel
     expect((await poller!.receive()).value).toBe(LARGE)
   }))
 
-test('the memory of previews stays flat', () =>
+test('the memory for values that tryReceive can see from other threads does not grow', () =>
   onRings(async cores => {
     const [home] = endsOf<string>(cores, { capacity: 4, overflow: 'dropOldest' })
     const sizes: number[] = []
@@ -109,7 +112,7 @@ test('the memory of previews stays flat', () =>
     expect(sizes.at(-1)).toBe(sizes[20])
   }))
 
-test.each(upTo(SEEDS))('tries beside receives and selects get each value once and in order: seed %i', seed =>
+test.each(upTo(SEEDS))('tryReceive, mixed with receive and select, gets each value once and in order: seed %i', seed =>
   onRings(
     async cores => {
       const random = new Random(seed)

@@ -36,7 +36,7 @@ async function outputOf(defined: keyof typeof DEFINITIONS, body: string, program
 }
 const CALL = 'console.log(await call(system))\nawait system.close()'
 
-describe.each(['actor', 'run'] as const)('the first thread for %s', defined => {
+describe.each(['actor', 'run'] as const)('the worker thread that is started early for %s', defined => {
   test('starts with the system, and serves the first call', async () => {
     expect(await outputOf(defined, `${PRINT_STARTED}\n${CALL}`)).toBe('1\n1,,,,undefined')
   })
@@ -67,9 +67,12 @@ test.each([
     '2,1,,,undefined',
   ],
   ["the listeners of 'worker'", '', `process.on('worker', () => console.log('seen'))`, 'seen\n2,,,,undefined'],
-])('the first thread follows a change of %s after createSystem', async (_, before, change, expected) => {
-  expect(await outputOf('actor', `${change}\n${CALL}`, { before })).toBe(expected)
-})
+])(
+  'the first worker thread reflects a change of %s that is made after createSystem',
+  async (_, before, change, expected) => {
+    expect(await outputOf('actor', `${change}\n${CALL}`, { before })).toBe(expected)
+  },
+)
 
 test('the first thread waits for its call, however long the start of the system takes', async () => {
   const before = `process.getBuiltinModule('node:module').registerHooks({
@@ -105,7 +108,7 @@ test.each<[string, keyof typeof DEFINITIONS, Program, string]>([
   expect(await outputOf(defined, `${PRINT_STARTED}\nawait system.close()`, program)).toBe(expected)
 })
 
-describe('a thread that no call uses', () => {
+describe('an early worker thread that no call uses', () => {
   test('ends by itself, and a later call gets a new one', async () => {
     expect(await outputOf('actor', `await sleep(1_100)\nwhile (running() > 0) await sleep(100)\n${CALL}`)).toBe(
       '2,,,,undefined',

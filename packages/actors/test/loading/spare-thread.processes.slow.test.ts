@@ -59,7 +59,7 @@ test.each([
   expect(await outputOf(cores, '', `console.log((${results}).every(Boolean))`)).toBe(`true\n${cores}`)
 })
 
-test('the spare thread separates no stages of a pipeline without a capacity, but takes a second worker', async () => {
+test('an extra thread is started for a second worker goroutine, but not for a stage of an unbuffered pipeline', async () => {
   const body = `const threadsOf = async (...calls) => new Set(await system.goAll(calls)).size
     const pipeline = ([a, b] = times(2, () => system.channel())) => [stage(300, { a }), stage(0, b, a), stage(0, jobs, system.channel(), b)]
     const work = system.channel()

@@ -146,7 +146,7 @@ export class RoutedRef extends ActorRef {
     const direct = this.#directRef
     if (direct !== undefined) return direct.stop({ drain })
     this.group.core.turnTracker?.running?.stops(this.id)
-    // The key's backlog may take longer than an ask.
+    // Draining the key's backlog may take longer than the default deadline of an ask.
     const limits = drain ? { ...this.limits, deadline: this.limits?.deadline ?? Infinity } : this.limits
     return this.#ask(STOP_KEY, 'stop', [this.key, drain], limits) as Promise<void>
   }

@@ -38,13 +38,13 @@ const previewOf = (key: ChannelKey): RingName => ({
 interface Shown {
   readonly hold: RingHold
   readonly gauge: Gauge
-  /** For each value: its sender, unless it is in the buffer, and the channel ends that its copy has pinned. */
+  /** For each previewed value: its waiting sender, unless it is buffered, and the channel ends that its copy pins. */
   readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[] }[]
 }
 
 export class Preview {
   readonly #home: Home
-  readonly #timer = new Alarm(() => (this.#isQuiet ? this.#show() : this.#awaitQuiet()))
+  readonly #timer = new Alarm(() => (this.#isQuiet ? this.#show() : this.#awaitIdleChannel()))
   #isQuiet = true
   #nextAt = 0
   #shown: Shown | undefined = undefined
@@ -54,7 +54,7 @@ export class Preview {
   }
   /** Call this before each operation of the home. */
   interrupt(): void {
-    if (this.#timer.slot < 0) this.#awaitQuiet()
+    if (this.#timer.slot < 0) this.#awaitIdleChannel()
     else this.#isQuiet = false
     if (this.#shown !== undefined) this.#end(this.#shown)
   }
@@ -62,7 +62,7 @@ export class Preview {
   endIfUsed(): void {
     if (this.#shown !== undefined && this.#shown.hold.ring.received > 0) this.interrupt()
   }
-  #awaitQuiet(): void {
+  #awaitIdleChannel(): void {
     const { timers, platform } = this.#home.core
     this.#isQuiet = true
     timers.set(this.#timer, Math.max(this.#nextAt, platform.now() + QUIET_MS))

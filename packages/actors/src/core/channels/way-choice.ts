@@ -11,7 +11,7 @@ export const MAX_CHEAP_BACKLOG = 1_024
 const REASONS = {
   /** The ring cannot take a value, or another thread has sealed it. */
   sealed: 'event',
-  /** An operation must take effect after others that have gone to the home, or that wait on other threads. */
+  /** A channel operation must take effect after others that were sent to the home, or that wait on other threads. */
   order: 'event',
   /** A thread of this process has ended, and the ring may point into its memory. */
   threadEnded: 'event',
@@ -21,7 +21,7 @@ const REASONS = {
   localUse: 'optional event',
   /** The ring has grown and is idle, so a small one should follow it. */
   oversized: 'optional event',
-  /** Another node has an end. */
+  /** Another node holds an end of the channel. */
   otherNode: 'state',
   /** The buffer has a value that no ring can take. */
   misfit: 'state',

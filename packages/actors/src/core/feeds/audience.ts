@@ -28,7 +28,7 @@ const MAX_LOGGED_SUBSCRIPTIONS = 100
 const SUBSCRIBE_DEADLINE_MS = 60_000
 /** How long a thread passes events on to a sharing subscriber that has left it. */
 const FORWARD_MS = 10_000
-/** How long the new thread waits for the next of those events, which never comes if the old thread has ended. */
+/** How long a moved subscriber's new thread waits for an event from its old thread, which may have ended. */
 const GAP_TIMEOUT_MS = 5_000
 const GAP_CHECK_MS = 20
 
@@ -151,7 +151,7 @@ export class Audience {
     if (!isActive(member) && (events === undefined || !this.#hasJustLeft(member))) return
     if (member.hasUpdate !== true && hasGap(history, subscription.at)) {
       member.held = []
-      this.#awaitGap(member, history.last - history.kept.length)
+      this.#awaitMissingEvents(member, history.last - history.kept.length)
     }
     member.hasUpdate = true
     const update = { at: history.id, events: events ?? eventsSince(history, subscription.at) }
@@ -165,11 +165,11 @@ export class Audience {
     return member.cell.status === 'moved' && now - (member.leftAt ??= now) < FORWARD_MS
   }
   /** Sends a subscriber's held updates once it has got the event `number`, or has got none for a while. */
-  #awaitGap(member: Member, number: number, seen = member.subscription.at, waitedMs = 0): void {
+  #awaitMissingEvents(member: Member, number: number, seen = member.subscription.at, waitedMs = 0): void {
     this.#core.later(GAP_CHECK_MS, () => {
       const { at } = member.subscription
       const isOpen = parseEventId(at)[1] < number && waitedMs < GAP_TIMEOUT_MS && member.cell.status !== 'stopped'
-      if (isOpen) return this.#awaitGap(member, number, at, at === seen ? waitedMs + GAP_CHECK_MS : 0)
+      if (isOpen) return this.#awaitMissingEvents(member, number, at, at === seen ? waitedMs + GAP_CHECK_MS : 0)
       for (const update of member.held!) send(member, update)
       member.held = undefined
     })

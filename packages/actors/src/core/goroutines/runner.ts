@@ -425,7 +425,8 @@ export class GoroutineRunner {
     if (this.#endRequest === undefined) [this.#endRequest, this.#askedAt] = [reason, this.cell.core.platform.now()]
     this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.reportStall())
     this.apply({ type: 'request', reachesAll })
-    if (this.supervised?.kind === 'service' && !this.hasSignal && this.successor && this.#isCutSoon) this.#cutAtInput()
+    if (this.supervised?.kind === 'service' && !this.hasSignal && this.successor && this.#isCutSoon)
+      this.#terminateBetweenInputs()
   }
   /** True if a leave, an upgrade or a request with a time limit will terminate the goroutine, and report that. */
   get #isCutSoon(): boolean {
@@ -435,7 +436,7 @@ export class GoroutineRunner {
   /**
    * Terminates a service between two rounds of its input loop, since at the deadline it may be in the middle of a job.
    */
-  #cutAtInput(): void {
+  #terminateBetweenInputs(): void {
     const { cell } = this
     if (this.beforeLoopRound !== undefined || !this.hasBegun) return
     const { inputs } = describeArguments(cell.core, [this.args, this.mailbox])

@@ -69,7 +69,7 @@ export class Backpressure {
     const { platform, failures, groups } = this.#core
     const name = platform.methods.text(method)
     const key = keyIn(to, name, argument)
-    this.#noteSend(to, key)
+    this.#chargePreviousSend(to, key)
     if (isHandler(owner)) this.#mark(markId(owner.address), () => Math.min(FEEDS_BACKLOG, this.#pressureOf(to, key)))
     if (!this.#isFull(to, key, owner)) return undefined
     const handler = this.#userHandlerOf(to, owner, name, argument)
@@ -106,7 +106,7 @@ export class Backpressure {
     return to.cell !== undefined ? 0 : (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
   }
   /** Charges the previous message by the growth of its queue, as a message's size is known only once it is sent. */
-  #noteSend(to: Address, key: string | undefined): void {
+  #chargePreviousSend(to: Address, key: string | undefined): void {
     const last = this.#last
     if (last !== undefined) last.queued.bytes += Math.max(0, this.#bytesAhead(last.queued.to) - last.before)
     this.#last = undefined
@@ -139,7 +139,7 @@ export class Backpressure {
   /** Called while the budget is tight, for each message that a router forwards. */
   noteForward({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
     const key = keyIn(to, this.#core.platform.methods.text(method), argument)
-    this.#noteSend(to, key)
+    this.#chargePreviousSend(to, key)
     this.#mark(markId(address, turn && keyIn(address, turn.method.name, turn.argument)), () =>
       this.#pressureOf(to, key),
     )

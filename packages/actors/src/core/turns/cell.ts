@@ -205,7 +205,9 @@ export class Cell implements LiveActor {
     const limits = this.loaded ?? this.core.limits
     return queue.count >= limits.capacity || queue.bytes + bytes > limits.bytes
   }
-  /** True for an ask behind as many others as the program's limit allows. Each holds far more memory than its bytes. */
+  /**
+   * True if an ask must be refused as too many asks are queued. Each holds far more memory than its message's bytes.
+   */
   #shedsAsk(queue: Mailbox, head: number): boolean {
     const { capacity } = this.loaded ?? this.core.limits
     if ((head & ASKED) === 0 || queue.asks < capacity) return false

@@ -171,7 +171,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
   }
 }
 
-/** Also takes a router's answer that comes too late. */
+/** Stops the actor that collects a broadcast's replies, given a router's answer, even one that has come too late. */
 export function stopCollector(answer: unknown): void {
   const collector = (answer as Collected | undefined)?.collector
   if (collector !== undefined)

@@ -37,7 +37,7 @@ export function defineRouter(meta: ImportMeta, parts: HostParts): HostParts['rou
   const name = `${parts.definition.name} router`
   const router = composed<GroupSettings, AnyBehavior>(meta, name, (inner, settings) => ({
     state: (index: number): State => ({ index, actors: new Map(), ending: new Set(), calls: new Map() }),
-    // A carried actor gets a new ref, which `started` fills in.
+    // The snapshot omits the actors that move with the router, as they get new refs, which `started` fills in.
     snapshot: (state: State) => ({ ...state, actors: new Map([...state.actors].filter(([, one]) => !isCarried(one))) }),
     restore: (state: State) => state,
     upgrade: (_from: number, state: State) => state,

@@ -53,7 +53,7 @@ export class Spill {
 
   /** Returns a batch of the oldest messages to the router, unless it has yet to take older ones. */
   returnSome(maxCount: number, maxBytes: number): void {
-    if (this.#queues.some(queue => this.#beginsWithReturned(queue))) return
+    if (this.#queues.some(queue => this.#beginsWithReturnedMessage(queue))) return
     const { messages } = this
     const keptBytes = messages.bytes - maxBytes
     const batch: SizedMessage[] = []
@@ -65,7 +65,7 @@ export class Spill {
   /** Returns all messages to the router. They pass through the ends of its queues, where they stay packed. */
   returnAll(): void {
     const older: SizedMessage[] = []
-    for (const queue of this.#queues) while (this.#beginsWithReturned(queue)) older.push(takeFrom(queue))
+    for (const queue of this.#queues) while (this.#beginsWithReturnedMessage(queue)) older.push(takeFrom(queue))
     const newer = this.#queues.map(queue => ({ queue, count: queue.count }))
     while (this.messages.count > 0) {
       const message = this.#shift()
@@ -78,7 +78,7 @@ export class Spill {
   get #queues(): Mailbox[] {
     return [this.#cell.mailbox, this.#cell.extra!.interleavedQueue].filter(queue => queue !== undefined)
   }
-  #beginsWithReturned(queue: Mailbox): boolean {
+  #beginsWithReturnedMessage(queue: Mailbox): boolean {
     if (queue.count === 0) return false
     return this.hasReturned({ head: queue.peek(), from: queue.peekFrom(), argument: queue.argumentAt(0) })
   }

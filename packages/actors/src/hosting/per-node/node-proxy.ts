@@ -36,7 +36,7 @@ export const hasImported = ({ behaviors }: NodeInfo, name: string): boolean =>
 
 interface State {
   readonly group: string
-  /** By the name of a node: its host, or undefined while the proxy looks for it. */
+  /** The `perNode` host of each node, by the node's name. Undefined while the proxy looks for it. */
   readonly hosts: Map<string, AnyRef | undefined>
 }
 type Ctx = Context<State, 'found' | 'lost'>

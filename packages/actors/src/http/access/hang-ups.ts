@@ -45,7 +45,7 @@ class Caller {
 
 export class HangUps {
   readonly #core: GatewayThread
-  readonly #byHandler = new WeakMap<ExposedHandler, Map<string | undefined, Caller>>()
+  readonly #callersByHandler = new WeakMap<ExposedHandler, Map<string | undefined, Caller>>()
 
   constructor(core: GatewayThread) {
     this.#core = core
@@ -55,8 +55,8 @@ export class HangUps {
   watch({ handler, limitKey }: AuthorizedRequest, incoming: Incoming, defaultMs: number): WatchedCall {
     const { platform, shedder } = this.#core
     const call = { startedAt: platform.now(), previous: undefined, next: undefined }
-    let callers = this.#byHandler.get(handler!)
-    if (callers === undefined) this.#byHandler.set(handler!, (callers = new Map()))
+    let callers = this.#callersByHandler.get(handler!)
+    if (callers === undefined) this.#callersByHandler.set(handler!, (callers = new Map()))
     let caller = callers.get(limitKey)
     if (caller === undefined) callers.set(limitKey, (caller = new Caller()))
     const oldest = caller.awaited.first ?? call

@@ -92,7 +92,7 @@ interface Copy {
 export class MiddlewareChecks {
   readonly #deps: MiddlewareDeps
   /** The request names for which a middleware check has passed, or for which a warning has been logged. */
-  readonly #knownSubjects = new Set<string>()
+  readonly #checkedRequestNames = new Set<string>()
 
   constructor(deps: MiddlewareDeps) {
     this.#deps = deps
@@ -254,7 +254,7 @@ export class MiddlewareChecks {
     }
     const { status, cookies, retryAfter } = head
     if (status < 300 && incoming !== undefined) {
-      if (subject !== undefined) this.#knownSubjects.add(subject)
+      if (subject !== undefined) this.#checkedRequestNames.add(subject)
       if (incoming instanceof WebIncoming) incoming.address ??= route.address
       return { incoming, cookies }
     }
@@ -277,8 +277,8 @@ export class MiddlewareChecks {
     )
   }
   #warnOnce(subject: string, text: string): void {
-    if (!this.#knownSubjects.has(subject)) this.#deps.warn(text)
-    this.#knownSubjects.add(subject)
+    if (!this.#checkedRequestNames.has(subject)) this.#deps.warn(text)
+    this.#checkedRequestNames.add(subject)
   }
 }
 

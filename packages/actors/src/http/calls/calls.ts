@@ -98,7 +98,7 @@ export class Calls {
     try {
       await enter(request, { deadline, session: incoming.header(SESSION_HEADER) })
     } catch (error) {
-      if (isRefusalOfEnter(error)) this.#explainRefusal(request)
+      if (isRefusalOfEnter(error)) this.#logEnterRefusalHint(request)
       throw error
     } finally {
       done()
@@ -106,7 +106,7 @@ export class Calls {
     return Object.assign(input, { enterMs: this.#core.platform.now() - startedAt })
   }
   /** Logs a hint when `enter` refuses a call, as a handler such as `join` can never succeed behind that check. */
-  #explainRefusal({ name, door, handler }: AuthorizedRequest): void {
+  #logEnterRefusalHint({ name, door, handler }: AuthorizedRequest): void {
     if (handler!.isRead || this.#explained.has(handler!)) return
     this.#explained.add(handler!)
     const text = `door '${name}': '${door.enter}' has refused a call of '${handler!.name}'. If strangers may call it, put it on a second door with allKeys: true (reported once)`

@@ -322,7 +322,7 @@ export class ProbeQuestions {
   move({ id, ...to }: { id: string; node?: string; thread?: number }): Promise<void> {
     return move(this.#cell(id), to)
   }
-  /** Releases before 0.9 answer null. */
+  /** Ends an actor. Resolves with false if it is still ending, and with null on releases before 0.9. */
   end({ id }: { id: string }): Promise<boolean | null> {
     return end(this.#cell(id))
   }

@@ -36,7 +36,7 @@ export class StoreLimit {
   /** The time of the latest batch that its load has not slowed down, or of a quicker one since. */
   #distanceMs = Infinity
   /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
-  readonly #provenLoads: number[] = []
+  readonly #measuredCapacities: number[] = []
   /** A load that the store has been shown to handle. It overrides lower estimates from the averages. */
   #safeLoad = 0
 
@@ -69,8 +69,8 @@ export class StoreLimit {
   }
   #safeLoadAfter(load: number, longestMs: number): number {
     const proven = load * Math.min(MAX_PROVEN_FACTOR, QUEUE_MS / (longestMs - this.#distanceMs))
-    if (this.#provenLoads.push(proven) > RECENT_BATCHES) this.#provenLoads.shift()
-    return Math.max(FIRST_LIMIT, ...this.#provenLoads)
+    if (this.#measuredCapacities.push(proven) > RECENT_BATCHES) this.#measuredCapacities.shift()
+    return Math.max(FIRST_LIMIT, ...this.#measuredCapacities)
   }
   /** Work has waited for `ms` while the store had none, so it needs less of the store than was measured. */
   noteIdle(ms: number): void {

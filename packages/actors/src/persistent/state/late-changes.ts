@@ -17,7 +17,7 @@ const FROZEN_OBJECT = /read ?only|not extensible|Cannot (?:delete|remove) /
 
 export class LateChanges {
   readonly #activation: Activation
-  readonly #canFreeze: boolean
+  readonly #canFreezeState: boolean
   /** The latest state that `freeze` has had, the parts of it that are not frozen, and their flattened contents. */
   #frozen: unknown = undefined
   #unfrozen: object[] = []
@@ -28,7 +28,7 @@ export class LateChanges {
   constructor(activation: Activation) {
     const { snapshot, restore } = activation.behavior
     this.#activation = activation
-    this.#canFreeze = snapshot === undefined && restore === undefined
+    this.#canFreezeState = snapshot === undefined && restore === undefined
   }
 
   /** Freezes the state. Call it when no turn may change the state any more. */
@@ -36,7 +36,7 @@ export class LateChanges {
     const { cell, refs } = this.#activation
     if (cell.state === this.#frozen) return
     this.#frozen = cell.state
-    if (this.#canFreeze) freeze(cell.state, refs, (this.#unfrozen = []))
+    if (this.#canFreezeState) freeze(cell.state, refs, (this.#unfrozen = []))
     this.#contents = this.#flattenContents()
   }
   /** Gives a turn that may write a mutable state. */
@@ -44,7 +44,7 @@ export class LateChanges {
     const { cell, storedState } = this.#activation
     this.check()
     if (cell.state !== this.#frozen) return
-    if (!this.#canFreeze) this.#frozen = this.#contents = undefined
+    if (!this.#canFreezeState) this.#frozen = this.#contents = undefined
     else if (this.#unfrozen.every(part => part.constructor === Date)) storedState.adopt(mutableCopy(cell.state))
     else storedState.rollBack()
   }
@@ -55,17 +55,17 @@ export class LateChanges {
     const { open, foreign } = transactions
     if (open === undefined) this.freeze()
     // The code has sent something already. A change must fail that, too, which a throw could not.
-    else if (open.isImplicit && this.#canFreeze && cell.state === this.#frozen) this.thaw()
+    else if (open.isImplicit && this.#canFreezeState && cell.state === this.#frozen) this.thaw()
     if (foreign === undefined || cell.state === this.#frozen) return cell.state
     if (this.#lent !== undefined) return this.#lent.state
     const text = storedState.currentText()
     if (text === undefined) return cell.state // The open turn is about to fail, or to repair it.
-    const state = this.#canFreeze ? decode(text, refs) : cell.state
-    if (this.#canFreeze) freeze(state, refs, [])
+    const state = this.#canFreezeState ? decode(text, refs) : cell.state
+    if (this.#canFreezeState) freeze(state, refs, [])
     this.#lent = { state }
     void Promise.resolve().then(() => {
       this.#lent = undefined
-      if (!this.#canFreeze && transactions.open === foreign && this.#hasChangedFrom(text))
+      if (!this.#canFreezeState && transactions.open === foreign && this.#hasChangedFrom(text))
         foreign.failure = this.#lateChangeError()
     })
     return state
@@ -91,7 +91,7 @@ export class LateChanges {
   /** Throws if code outside turns has changed the state, so that what it has sent meanwhile is dropped, too. */
   beforeImplicitCommit(): void {
     const { cell, storedState } = this.#activation
-    const isThawed = this.#canFreeze && cell.state !== this.#frozen
+    const isThawed = this.#canFreezeState && cell.state !== this.#frozen
     if (isThawed ? storedState.hasUnsavedChange() === true : this.#revertChanges()) throw this.#lateChangeError()
   }
   /** Takes back a change that was made since the last turn, and logs it. */
@@ -105,7 +105,7 @@ export class LateChanges {
     const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
     const isFrozen = cell.state === this.#frozen
-    if (isFrozen ? this.#hasSameContents() : this.#canFreeze) return false
+    if (isFrozen ? this.#hasSameContents() : this.#canFreezeState) return false
     const hasChanged = storedState.hasUnsavedChange() === true
     if (hasChanged) storedState.rollBack()
     return hasChanged
@@ -126,7 +126,8 @@ export class LateChanges {
     const { behavior, cell, refs } = this.#activation
     const list: unknown[] = []
     try {
-      for (const part of this.#canFreeze ? this.#unfrozen : [plainOf(behavior, cell.state)]) flatten(part, refs, list)
+      for (const part of this.#canFreezeState ? this.#unfrozen : [plainOf(behavior, cell.state)])
+        flatten(part, refs, list)
       return list
     } catch {
       return undefined

@@ -1,7 +1,7 @@
 // Recognizes the classes of Node's own modules, which keep their content under symbols, in private fields or outside
 // the heap. `asPlain` refuses them, as they would arrive empty.
 
-/** The classes of other modules, such as sockets and streams, extend EventEmitter, or are plain data, like fs.Stats. */
+/** Node's modules whose classes would arrive empty. Those of other modules extend EventEmitter, or are plain data. */
 const MODULES = ['events', 'crypto', 'net', 'string_decoder', 'util', 'vm', 'async_hooks']
 
 /** True for the prototype of a class with this name that one of Node's `MODULES` exports. */

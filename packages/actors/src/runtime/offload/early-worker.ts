@@ -34,7 +34,7 @@ const isWatched = (listeners: number): boolean =>
   process.listenerCount('worker') > listeners || hasSubscribers('worker_threads')
 
 /** What a worker takes from the process when it starts, apart from environment data. The tag covers V8's flags. */
-function inheritance(): string {
+function inheritedProcessSettings(): string {
   const { env, argv, execArgv } = process
   return JSON.stringify([
     env,
@@ -52,7 +52,7 @@ export class EarlyWorker {
   readonly thread: Worker | undefined
   readonly #kind: ThreadKind
   readonly #environmentData: ReadonlyMap<unknown, unknown> | undefined
-  readonly #inheritance: string
+  readonly #inheritedSettings: string
   #timer: NodeJS.Timeout | undefined
   #unused: TaskWorker | undefined
   #ended: Promise<void> | undefined
@@ -62,7 +62,7 @@ export class EarlyWorker {
     this.thread = worker.worker
     this.#kind = kind
     this.#unused = worker
-    this.#inheritance = inheritance()
+    this.#inheritedSettings = inheritedProcessSettings()
     // Environment data may hold objects, whose changes cannot be detected.
     if (this.#environmentData?.size !== 0) void this.end()
   }
@@ -75,7 +75,8 @@ export class EarlyWorker {
   take(kind: ThreadKind): TaskWorker | undefined {
     if (kind !== this.#kind || this.#unused === undefined) return undefined
     this.#unused.watchModules() // It may set environment data.
-    if (this.#environmentData?.size !== 0 || isWatched(1) || inheritance() !== this.#inheritance) void this.end()
+    if (this.#environmentData?.size !== 0 || isWatched(1) || inheritedProcessSettings() !== this.#inheritedSettings)
+      void this.end()
     return this.#release()
   }
   /** Ends the worker, unless it has been taken. */

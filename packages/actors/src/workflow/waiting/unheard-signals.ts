@@ -17,7 +17,7 @@ const ADVICE =
 
 export class UnheardSignals {
   readonly suspects: Call[] = []
-  readonly #onLost: (why: string) => void
+  readonly #onSignalLost: (why: string) => void
   /** The receives since which the function has made no call and got no outcome but signals. */
   readonly #current = new Set<Call>()
   /** The open receives from which the function has moved on. */
@@ -31,7 +31,7 @@ export class UnheardSignals {
   #hasHiddenLosers = false
 
   constructor(onLost: (why: string) => void) {
-    this.#onLost = onLost
+    this.#onSignalLost = onLost
   }
 
   onRace(entrants: Iterable<unknown>, result: Promise<unknown>): void {
@@ -79,7 +79,7 @@ export class UnheardSignals {
     this.#lastByName.delete(name)
     // a function that keeps a promise, and uses it twice, has not forgotten it
     if (suspect !== undefined && this.#hasHiddenLosers && countUses(suspect.promise!.promise) === 1)
-      this.#onLost(
+      this.#onSignalLost(
         `${describeCall(suspect)} has taken a signal after the run had moved on. ${ADVICE}. Send the signal again if it is needed, and resume the run`,
       )
   }

@@ -221,7 +221,9 @@ export class Proxy extends TimerNode {
     this.core.channels.warnOnce(this.key, BLIND_POLL)
     return NOTHING
   }
-  /** Makes the home end a preview that a try has used. Further tries of the running code can use it first. */
+  /**
+   * Tells the channel's home that `tryReceive` has used its preview. The running code can still take further values.
+   */
   reportTry(): void {
     if (this.#isReportDue) return
     this.#isReportDue = true
@@ -231,7 +233,7 @@ export class Proxy extends TimerNode {
       if (this.entry.proxy === this) this.requestHome()
     })
   }
-  /** Handles a poll that has not sent or received. If later sends cannot succeed either, it warns. */
+  /** Handles a `trySend` or `tryReceive` that has failed. Warns if later sends cannot succeed either. */
   missed(sends: boolean): void {
     if (sends && this.slots.knowsRoom) return
     this.requestHome()

@@ -101,19 +101,22 @@ export class Arena {
 
   /** Like `allocate`, but the memory belongs to the thread that has allocated `beside`. Any thread can free it. */
   allocateRun(bytes: number, beside: number): number {
-    return this.#takeRun(bytes, Atomics.load(this.words, OWNERS + (beside >> this.#slabShift))) << this.#slabShift
+    return (
+      this.#takeConsecutiveSlabs(bytes, Atomics.load(this.words, OWNERS + (beside >> this.#slabShift))) <<
+      this.#slabShift
+    )
   }
   freeRun(address: number, bytes: number): void {
     this.#release(address >> this.#slabShift, Math.ceil(bytes / this.#slabBytes))
   }
 
   #addSlab(blockBytes: number, withRoom: Slab[]): boolean {
-    const first = this.#takeRun(blockBytes, this.threads.thread + 1)
+    const first = this.#takeConsecutiveSlabs(blockBytes, this.threads.thread + 1)
     if (first !== 0) withRoom.push((this.#slabs[first] = new Slab(first, blockBytes)))
     return first !== 0
   }
   /** Takes the lowest free slabs, so that the pages that have been touched are used again. Returns the first, or 0. */
-  #takeRun(bytes: number, taker: number): number {
+  #takeConsecutiveSlabs(bytes: number, taker: number): number {
     const count = Math.ceil(bytes / this.#slabBytes)
     let first = Math.ceil(TABLE_BYTES / this.#slabBytes)
     for (let index = first; index - first < count; index++) {
