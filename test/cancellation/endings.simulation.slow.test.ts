@@ -1,4 +1,4 @@
-// Measures what each way of ending does to each kind of wait, and compares that with the manual.
+// Measures what each way of ending does to each kind of wait, and compares that with the tables in core/turns/README.md.
 import { readFileSync } from 'node:fs'
 import { node, thread } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
@@ -8,7 +8,7 @@ import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { failing, following, handling, outcomes, type Plan, slow, starter, waiting, WAITS } from './waits.ts'
 
-const PAGE = readFileSync(new URL('../../docs/reference/goroutines.md', import.meta.url), 'utf8')
+const PAGE = readFileSync(new URL('../../packages/actors/src/core/turns/README.md', import.meta.url), 'utf8')
 
 /** Begins the wait, and ends its code within a second. */
 type Ending = (sim: Simulation, plan: Plan, cluster: SimulatedNodes) => Promise<unknown>

@@ -34,6 +34,7 @@ export interface Receiver<T> extends AsyncIterable<T> {
   /**
    * The channel's values, for a `for await` loop with options. With `prefetch`, the loop needs no round trip to another
    * node for each value. When it ends early or is stopped, the values that it has not used return to the channel.
+   * If you call the iterator's `next()` yourself, call its `return()` when you stop early.
    */
   values(options?: ValuesOptions): AsyncIterable<T>
 }

@@ -65,12 +65,14 @@ export interface Task<R, M = never> {
   /**
    * Resolves with what the function returns, once all that it has spawned has stopped. Rejects with what it throws, or
    * with ActorStopped, ThreadLost, NodeLost, SystemClosed, BehaviorUnavailable, NameTaken or NotSendable. A rejection
-   * that nobody handles is a `fault` event.
+   * that nobody handles is a `fault` event. An actor remembers the outcomes of only its last 100 supervised goroutines,
+   * besides those of `started` and of tasks in its state, so read `done` of any other copy early.
    */
   readonly done: Promise<R>
   /**
    * Sends values to the goroutine's `ctx.mailbox`. That has the capacity of an actor's mailbox; when it is full, `send`
-   * waits. This sender can be passed in messages.
+   * waits. This sender can be passed in messages. A supervised goroutine's unread values are kept for its next start,
+   * unless their thread is lost; call `ctx.go` again then, for a task with the new mailbox.
    */
   readonly mailbox: Sender<M>
   /**

@@ -54,7 +54,10 @@ export function after(ms: number): Case<{}> {
   return new TimeCase(Math.max(0, ms)) as unknown as Case<{}>
 }
 
-/** A case that happens when the promise has settled. Its result is that of `Promise.allSettled`. */
+/**
+ * A case that happens when the promise has settled. Its result is that of `Promise.allSettled`. Create it outside a
+ * loop, because each one listens until the promise settles.
+ */
 export function settled<T>(promise: Promise<T>): Case<PromiseSettledResult<T>> {
   if (typeof (promise as Promise<T> | undefined)?.then !== 'function')
     throw new InvalidCall('settled(…): pass a promise')

@@ -12,7 +12,7 @@ export interface BalanceOptions {
   every?: number
   /** The largest number of actors that are moved to other threads in one balancing round. @default 64 */
   moves?: number
-  /** A function that decides which actors move. @default `balancePolicy()` */
+  /** A function that decides which actors move. If it fails, there is a `balanceFailed` event. @default `balancePolicy()` */
   policy?: BalancePolicy
   /**
    * Whether threads also move actors between rounds, within milliseconds: compute-heavy actors to idle threads, and
