@@ -155,7 +155,8 @@ export function bytes(max: number): Schema<Uint8Array | Blob, Uint8Array<ArrayBu
 /**
  * A schema for a file that arrives in pieces, so that it is never in memory as a whole: `for await (const part of
  * parts)`. It arrives no faster than the handler reads. If it is cut off, the loop throws a Refusal with the code
- * `interrupted`.
+ * `interrupted`. The client then sends a Blob again if the handler is `idempotent` or the actor persistent. An upload
+ * may pause for 10 s, and take 10 minutes unless the handler has its own `deadline`.
  */
 export function chunks(max: number): Schema<Blob | ReadableStream<Uint8Array>, AsyncIterable<Uint8Array<ArrayBuffer>>> {
   return raw('chunks', max, value => Symbol.asyncIterator in Object(value) || isListOfBytes(value, max))

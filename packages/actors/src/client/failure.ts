@@ -7,7 +7,7 @@
 import type { Problem } from './door-types.ts'
 import { type ActorId, type Ran, Refusal, TroupeError } from './refusal.ts'
 
-/** The error that a client's calls reject with, and that `problem` receives. docs/reference/http.md lists the codes. */
+/** The error that a client's calls reject with, and that `problem` receives. docs/web/http.md explains its `status`. */
 export type CallError = TroupeError & Pick<Problem, 'status' | 'issues' | 'retryAfter'>
 
 export function failureOf({ status, code, detail, ran, refused, data, issues, retryAfter }: Problem): CallError {

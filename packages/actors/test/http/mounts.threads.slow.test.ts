@@ -1,4 +1,4 @@
-// Each row of the table in docs/web/mounts.md, with the real framework and its usual middleware. Next.js is tried in
+// Each framework in docs/web/mounts.md, with the real framework and its usual middleware. Next.js is tried in
 // test/outside.
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'

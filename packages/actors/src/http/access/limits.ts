@@ -8,7 +8,10 @@ import { hash } from 'node:crypto'
 import type { Ran } from '../../core/errors.ts'
 import { Denied } from '../problem.ts'
 
-/** The limits of a gateway. A request over a limit gets the status 429 or 503. */
+/**
+ * The limits of a gateway. A request over a limit gets the status 429 or 503. A caller is an identity, or else an
+ * address. Each gateway counts separately, and `client(api)` is not counted.
+ */
 export interface Limits {
   /**
    * The largest request with JSON or msgpack, in bytes. Files have the limit of their schema, `bytes(max)`.
