@@ -647,7 +647,7 @@ const persistence: Entry = {
     },
     {
       title: 'Importing actors',
-      text: 'The guide is docs/reference/importing.md.',
+      text: 'The guide is docs/durable/changing-state.md#import-actors.',
       whole: ['importActors', 'ImportOptions', 'Imported', 'StoredActor', 'StoredTimer'],
     },
     {

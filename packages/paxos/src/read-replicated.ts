@@ -1,5 +1,5 @@
 // `readReplicated` reads the actors that `replicated(b, { replicas: 1 })` has stored in a data folder, without running
-// them, so that they can go to another host. docs/reference/importing.md is the guide.
+// them, so that they can go to another host. docs/durable/changing-state.md is the guide.
 //
 // Invariants:
 // - An actor is given as its program would find it at its next start, or the read fails. Nothing is skipped in silence.
@@ -47,7 +47,8 @@ const MAX_LISTED_GROUPS = 10
  * Reads the key, state and timers of each actor that `replicated(b, { replicas: 1 })` has stored in the `dataDir` of a
  * stopped node. Pass `name` if the program gave one to `replicated` or `sharded`. The system must be a node, with
  * another `dataDir` or none. Reading rejects with StoreError while the folder is in use, and with GroupRefused if it
- * lacks the group, or if an actor cannot be read completely.
+ * lacks the group, or if an actor cannot be read completely. If an actor has a tell whose delivery is not confirmed,
+ * run the old program until it is idle.
  */
 export function readReplicated<B extends AnyBehavior>(
   system: Pick<Opener, 'lookup'>,

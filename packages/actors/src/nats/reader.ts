@@ -302,7 +302,12 @@ export type ReadBy<Handlers, Events> = {
 
 /** The options of `reader`. */
 export interface ReaderOptions {
-  /** The cluster whose events the reader gets, or several of them. @default its own cluster */
+  /**
+   * The cluster whose events the reader gets, or several of them. Clusters have no common order. One on another server
+   * needs a JetStream domain, and the permission to publish to `$JS.DOMAIN.API.>`. A mirror of its stream under the
+   * same name is used if there is one.
+   * @default its own cluster
+   */
   from?: string | readonly string[]
 }
 

@@ -58,8 +58,10 @@ declareTraits(wrap, { label: '' })
 
 /**
  * Makes a behavior whose actors survive any crash: `system.spawn(sharded(persistent(cart)))`. Each turn is a
- * transaction, which is stored before its reply leaves. The system needs a `dataDir` or a `store`. Throws InvalidCall if
- * a handler interleaves.
+ * transaction, which is stored before its reply leaves. The system needs a `dataDir` or a `store`. Throws InvalidCall
+ * if a handler interleaves. Put wrappers inside, as in `persistent(cached(cart))`: their state is stored too, and they
+ * change the group's default name. To remove stored wrappers, raise `version`: `upgrade` gets `{ own, inner }` for
+ * each, and returns the innermost state.
  */
 export function persistent<B extends AnyBehavior>(behavior: B): B
 export function persistent<B extends AnyBehavior>(behavior: B, options?: unknown): B {
@@ -70,7 +72,8 @@ export function persistent<B extends AnyBehavior>(behavior: B, options?: unknown
 
 /**
  * In a handler of a persistent actor: deletes its state, rows and reminders with this turn, including those that the
- * turn writes. The next message finds a new actor. Throws InvalidCall.
+ * turn writes. The next message finds a new actor. Throws InvalidCall. The turn's tells are still sent, and idempotency
+ * keys remain.
  */
 export function forget(ctx: AnyContext): void {
   keyDataOf(ctx, 'forget').forget(ctx)

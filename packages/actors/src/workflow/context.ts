@@ -9,7 +9,7 @@ import type { Keyed } from '../hosting/hosted.ts'
 export interface Limit {
   /**
    * All steps and runs of a workflow that give the same name share the limit. Use a name for each customer to limit
-   * each one by itself.
+   * each one by itself. If they give different numbers, the latest apply.
    * @default the name of the step, or of the workflow
    */
   readonly name?: string | undefined
@@ -31,7 +31,10 @@ export interface Limit {
  * system has, and a resource accepts it: `await db.of(step)`.
  */
 export interface Step extends Pick<Scope, 'lookup' | 'run'> {
-  /** The same text in each attempt of this step, and in no other step. Pass it to the service that the step calls. */
+  /**
+   * The same text in each attempt of this step, and in no other step. Pass it to the service that the step calls.
+   * `ref.with(step)` can call each handler of an actor once. In a loop, derive a key for each call from this one.
+   */
   readonly idempotencyKey: string
   /** Aborted when the attempt's deadline passes, the run is cancelled or has ended, or a stopping node runs out of time. */
   readonly signal: AbortSignal
@@ -74,7 +77,8 @@ export interface StepOptions<T> {
   /**
    * How often the step may throw or time out before `ctx.step` throws StepFailed. It may be `Infinity`. A refusal ends
    * the step at once. An attempt that a crash cuts off does not count. Nor does one whose call was rejected for
-   * overload without running, within limits (docs/reference/workflows.md).
+   * overload without running. If you set this option, that holds only for a step that begins with that call. With 1, a
+   * rejected step is never repeated.
    * @default 5
    */
   readonly attempts?: number | undefined
@@ -84,7 +88,11 @@ export interface StepOptions<T> {
    * @default 1,000 and 60,000, without jitter
    */
   readonly backoff?: { readonly [Field in 'first' | 'longest' | 'jitter']?: number | undefined } | undefined
-  /** How long one attempt may take, in ms. @default 600,000 */
+  /**
+   * How long one attempt may take, in ms. If the work goes on past it, the next attempt waits for it: at most ten times
+   * as long, kept between 1 and 10 minutes.
+   * @default 600,000
+   */
   readonly deadline?: number | undefined
   /** Each attempt waits for its turn under this limit. @default none */
   readonly limit?: Limit | undefined

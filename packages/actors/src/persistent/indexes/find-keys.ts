@@ -71,9 +71,10 @@ export interface FoundKeys<Fields = IndexFields> {
 
 /**
  * Finds the stored keys of a persistent group by the fields of its `index`, and wakes none: `await findKeys(orders, {
- * where: { customer: 'ann' }, orderBy: 'placedAt' })`. It waits while the store is down. Rejects with Expired if the index
- * is still incomplete at the `deadline`, with InvalidCall for an unknown field or a value that no field can have, and
- * with `store-unavailable` if the query keeps failing while the store works.
+ * where: { customer: 'ann' }, orderBy: 'placedAt' })`. It waits while the store is down. Rejects with Expired if the
+ * index is still incomplete at the `deadline`, with InvalidCall for an unknown field or a value that no field can have,
+ * and with `store-unavailable` if the query keeps failing while the store works. A field that a key lacks counts as
+ * `null`, which sorts first. A key whose `orderBy` field changes between two pages may be on both or neither.
  */
 export async function findKeys<B>(
   group: Keyed<B>,

@@ -15,7 +15,8 @@ import { TimeZone } from './time-zone.ts'
 export type Rule = { readonly every: number } | { readonly cron: string; readonly zone: string }
 /**
  * When a reminder is due: `at` a moment, `in` so many ms, `every` so many ms, or by a `cron` pattern in a time `zone`,
- * such as `'Europe/Berlin'`.
+ * such as `'Europe/Berlin'`. Times that daylight saving time skips become one call after the change, except in hourly
+ * patterns. A repeated time runs once, unless the pattern is hourly or its minute starts with `*`.
  */
 export type When = { readonly at: number | Date } | { readonly in: number } | Rule
 

@@ -42,7 +42,8 @@ export interface TransactionFollower extends CallFollower {
  *
  * `by` is the system, the `ctx` of an actor that is not persistent, or a workflow's `step`, whose idempotency key and
  * signal then apply. The options mean what they do for an ask. An error with `ran: 'unknown'` leaves open whether the
- * transaction is stored: repeat it with the same `idempotencyKey` and the same actors.
+ * transaction is stored: repeat it with the same `idempotencyKey` and the same actors. All calls to one actor form one
+ * turn, in which `ctx.later`, `ctx.forward` and a call after `forget` are faults. PostgreSQL needs format 2.
  */
 export async function transaction<const Refs extends readonly AnyRef[], Result>(
   by: Sends,
