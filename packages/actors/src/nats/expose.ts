@@ -41,7 +41,8 @@ const FLUSH_TIMEOUT_MS = 1_000
 /**
  * Lets other clusters on the same NATS call the doors of a gateway: `await expose(api)`. They use `system.remote`.
  * Needs `node: { over: nats({ servers }) }` in `createSystem`. Rejects with InvalidCall, also if the server does not
- * allow it.
+ * allow it. If several nodes expose a door, each call goes to one of them. The gateway's limits count each calling
+ * node as one caller.
  */
 export async function expose(api: Gateway<unknown>): Promise<Exposed> {
   const gateway = api as unknown as OpenGateway

@@ -7,7 +7,11 @@ import type { Snapshot } from '../log/state-machine.ts'
 import { type Remains, salvaged, type Stored, type StoreEffect } from '../log/storage.ts'
 import { ReplicaDisk, type ReplicaHost } from './replica-disk.ts'
 
-/** The data on disk of all replicas of a node. `begin(member, host)` starts an incarnation of a replica. */
+/**
+ * The data on disk of all replicas of a node. `begin(member, host)` starts an incarnation of a replica. If it rejects
+ * with `lost`, call `forget`, and replace that replica with one of another name. The same holds for a replica that a
+ * copied folder lacks. A new disk has a new `id`.
+ */
 export class Store extends LogStore {
   /**
    * Starts an incarnation of a replica, with all that earlier incarnations have stored.

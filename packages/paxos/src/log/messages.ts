@@ -1,4 +1,4 @@
-// The entries of a log, and the messages between its replicas (see the table in docs/reference/paxos.md). All are plain data with
+// The entries of a log, and the messages between its replicas (see the table in README.md). All are plain data with
 // fixed names. Messages may be lost, duplicated or reordered.
 //
 // - `prepare` is answered by `promise`, with the acceptor's votes and its last decided slot.

@@ -49,7 +49,7 @@ function pathIn(temporary: string, username: string, cluster: string, name: stri
   syncBuiltinESMExports()
   return socketsOf(cluster, name)[0]!.slice('unix:'.length)
 }
-/** The limits of docs/reference/clusters.md, which are those of earlier releases. */
+/** The limits that the option `listen` documents, which are those of earlier releases. */
 const isValid = (path: string): boolean =>
   Buffer.byteLength(path) <= MAX_SOCKET_PATH_BYTES - 4 && Buffer.byteLength(dirname(path)) <= MAX_SOCKET_PATH_BYTES - 12
 

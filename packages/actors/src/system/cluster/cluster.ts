@@ -75,9 +75,10 @@ export interface Health {
 /** The cluster operations of a system. */
 export interface Clustered extends NodeMaintenance {
   /**
-   * Moves all actors of this node to other nodes, and takes no new ones from them. `deadline` is in ms, 30,000 by
-   * default. Resolves with what has moved, and with what could not and why. Rejects with InvalidCall if this process is
-   * no node, and with SystemClosed if the system closes meanwhile.
+   * Moves all actors of this node to other nodes, and takes no new ones from them. The system stays open, and its
+   * unnamed goroutines keep running. `deadline` is in ms, 30,000 by default. Resolves with what has moved, and with what
+   * could not and why. Rejects with InvalidCall if this process is no node, and with SystemClosed if the system closes
+   * meanwhile.
    */
   drain(options?: { deadline?: number }): Promise<Drained>
   /**

@@ -25,7 +25,8 @@ export interface NodeOptions {
   cluster?: string
   /**
    * The addresses on which this node listens: `'unix:/path'`, `'tcp://host:port'`, or several. With `over`, they serve
-   * only direct connections between threads that exchange many messages.
+   * only direct connections between threads that exchange many messages. There is no default port. A socket's
+   * path can have 103 bytes on Linux and 99 on macOS, and that of its folder 8 fewer.
    * @default a Unix socket named after the node, which only processes of the same user can reach
    */
   listen?: string | readonly string[]
