@@ -1,6 +1,4 @@
-// What metrics show of the other packages, and that docs/reference/metrics.md has every metric as it is.
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+// What metrics show of the other packages.
 import { behavior, createSystem } from '@troupe/actors'
 import { inspect } from '@troupe/actors/dashboard'
 import { prometheus } from '@troupe/actors/metrics'
@@ -9,7 +7,6 @@ import { replicas, replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { account } from '../fixtures/composed.ts'
-import { root } from '../harness/run.ts'
 
 test('locks and groups', async () => {
   await using system = await createSystem({ threads: 1 })
@@ -34,18 +31,6 @@ test('locks and groups', async () => {
   expect(counts).toContain('{troupe_behavior="way to replicas",troupe_behavior_display="replicated group proxy"}')
   abort.abort()
   await expect(waiting).rejects.toThrow('aborted')
-})
-
-test('docs/reference/metrics.md lists every metric with its unit and labels', async () => {
-  const { instruments } = (await import(join(root, 'packages/actors/src/metrics/instruments.ts'))) as {
-    instruments: Record<string, readonly [name: string, kind: string, unit: string, by: string, text: string]>
-  }
-  const named = (by: string): string => by.replaceAll(/[\w.]+/g, '`$&`')
-  const rows = Object.values(instruments).map(
-    ([name, , unit, by, text]) => `| \`${name}\` | \`${unit}\` | ${named(by)} | ${text} |`,
-  )
-  const page = readFileSync(join(root, 'docs/reference/metrics.md'), 'utf8')
-  expect(page.split('\n').filter(line => line.startsWith('| `troupe.'))).toEqual(rows)
 })
 
 const failing = behavior(import.meta, {

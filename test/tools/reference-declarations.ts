@@ -129,6 +129,42 @@ function shortType(source: Source, annotation: Syntax | null | undefined): strin
 const fieldsOf = (members: readonly Syntax[]) =>
   `{ ${members.map(one => `${one['key'].name}${one['optional'] ? '?' : ''}`).join(', ')} }`
 
+/** The names of the fields of an object type, with `?` behind optional ones. A union gives one text. */
+export function fieldNames(source: Source, type: Syntax): string[] {
+  const inherited = (name: string): string[] => {
+    const found = find(source, name)
+    return fieldNames(found.source, found.node['typeAnnotation'] ?? found.node)
+  }
+  const own = (members: readonly Syntax[]): string[] =>
+    members.map(one => `${one['key'].name}${one['optional'] ? '?' : ''}`)
+  switch (type.type) {
+    case 'TSTypeLiteral':
+      return own(type['members'])
+    case 'TSInterfaceDeclaration':
+      return [
+        ...own(type['body'].body),
+        ...(type['extends'] as Syntax[]).flatMap(base => inherited(base['expression'].name)),
+      ]
+    case 'TSIntersectionType':
+      return (type['types'] as Syntax[]).flatMap(one => fieldNames(source, one))
+    case 'TSUnionType':
+      return [(type['types'] as Syntax[]).map(one => `{ ${fieldNames(source, one).join(', ')} }`).join(' | ')]
+    case 'TSIndexedAccessType':
+      return fieldNames(source, indexedType(source, type))
+    default:
+      return type['typeName'].name === 'Readonly' ? [] : inherited(type['typeName'].name)
+  }
+}
+
+/** The type that an expression such as `Actions['drain']['input']` stands for. */
+function indexedType(source: Source, { objectType, indexType }: Syntax): Syntax {
+  const members: Syntax[] =
+    objectType.type === 'TSIndexedAccessType'
+      ? indexedType(source, objectType)['members']
+      : find(source, objectType.typeName.name).node['body'].body
+  return members.find(one => one['key'].name === indexType.literal.value)!['typeAnnotation'].typeAnnotation
+}
+
 function parameters(params: readonly Syntax[]): string {
   const names = params.map(param => {
     if (param.type === 'RestElement') return `...${param['argument'].name}`.replace('...options', 'options?')

@@ -470,7 +470,7 @@ const metrics: Entry = {
   sections: [
     {
       title: 'Metrics and traces',
-      text: 'The guide is docs/operate/metrics.md.',
+      text: 'The guide is docs/operate/metrics.md, and docs/reference/api/metrics.md lists all metrics.',
       whole: [
         'serveMetrics',
         'ServeMetricsOptions',
@@ -490,7 +490,7 @@ const inspection: Entry = {
   sections: [
     {
       title: 'Dashboard and inspector',
-      text: 'The guides are docs/operate/dashboard.md and docs/reference/inspector.md, which lists the views and actions.',
+      text: 'The guide is docs/operate/command.md, and docs/reference/api/inspector.md lists the views and actions.',
       whole: [
         'dashboard',
         'DashboardOptions',
@@ -520,7 +520,7 @@ const inspection: Entry = {
     },
     {
       title: 'Results of views and actions',
-      text: 'docs/reference/inspector.md says what each view and action returns. These are the types:',
+      text: 'These are the types of the results in docs/reference/api/inspector.md:',
       listed: `About ActorDetail ActorLabel ActorRow ActorTarget ActorView ActorsView BehaviorRow BehaviorsView
         CanStopView Done GroupRow GroupsView HandlerRow KeyRow KeyTarget KeysView LinkRow Load LockRequestRow
         LockRow LocksView MessageRow MessagesView MoveRow MoveView NodeRow NodesView Problem ProblemKind

@@ -2,7 +2,7 @@
 //
 // Each entry point has a page in docs/reference/api/, and docs/reference/api.md is their index. reference-sections.ts says
 // in which order names appear; an exported name that no section has is an error. `@default` in a comment fills the column
-// of that name.
+// of that name. Two more pages list all metrics, and the inspector's views, actions and problems.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -13,6 +13,7 @@ import {
   docAt,
   entryOf,
   exportsOf,
+  fieldNames,
   find,
   membersOf,
   type Row,
@@ -177,11 +178,68 @@ function contentsOf(entry: Entry): string {
   return `## [@troupe/${entry.of}](${fileOf(entry)})\n\n${items.join('\n')}`
 }
 
+const { instruments } = (await import(join(root, 'packages/actors/src/metrics/instruments.ts'))) as {
+  instruments: Record<string, readonly [name: string, kind: string, unit: string, by: string, text: string]>
+}
+
+/** A declaration in a file of @troupe/actors, with its docstring as paragraphs. */
+function described(file: string, name: string): ReturnType<typeof find> & { readonly text: string } {
+  const found = find(sourceOf(join(root, 'packages/actors/src', file)), name)
+  return { ...found, text: wrapped(linked(docAt(found.source, found.at, name).text)) }
+}
+
+function metricsPage(): string {
+  const rows = Object.values(instruments).map(([name, , unit, by, text]) => [
+    code(name),
+    code(unit),
+    by.replaceAll(/[\w.]+/g, '`$&`'),
+    text,
+  ])
+  return page('All metrics', [
+    linked('The guide is docs/operate/metrics.md.'),
+    described('metrics/instruments.ts', 'instruments').text,
+    table(['metric', 'unit', 'by', 'meaning'], rows),
+  ])
+}
+
+/** The views or actions of the inspector. Each is declared with what it takes, followed by its result. */
+function operationsOf(file: string, name: string, titles: readonly string[]): string[] {
+  const { source, node, text } = described(file, name)
+  const rows = (node['body'].body as (typeof node)[]).map(member => {
+    const [takes] = member['typeAnnotation'].typeAnnotation.members
+    const fields = fieldNames(source, takes.typeAnnotation.typeAnnotation)
+    const { text: what } = docAt(source, member.start, `${name}.${member['key'].name}`)
+    return [code(member['key'].name), fields.map(code).join(', '), cell(what)]
+  })
+  return [`## ${name}`, text, table(titles, rows)]
+}
+
+function inspectorPage(): string {
+  const { source, node, text } = described('inspect/views.ts', 'ProblemKind')
+  const problems = (node['typeAnnotation'].types as (typeof node)[]).map(({ start, literal }) => [
+    code(literal.value),
+    cell(docAt(source, source.text.lastIndexOf('|', start), literal.value).text),
+  ])
+  return page('The inspector', [
+    wrapped(
+      '[`inspect` and `connect`](actors-dashboard.md) return an inspector. Call `inspector.view(name, query)`, or with ' +
+        "`actions: true`, `inspector.act(name, input)`. Types such as `ViewResult<'nodes'>` document each field.",
+    ),
+    ...operationsOf('inspect/views.ts', 'Views', ['view', 'query', 'what it shows']),
+    ...operationsOf('inspect/api.ts', 'Actions', ['action', 'input', 'what it does']),
+    '## Problems',
+    text,
+    table(['kind', 'when'], problems),
+  ])
+}
+
 /** The pages as they should be, by their paths in the repository. Throws where a name or a comment is missing. */
 export function reference(): Map<string, string> {
   return new Map([
     ['docs/reference/api.md', page('API reference', [INTRODUCTION, ...entries.map(contentsOf)])],
     ...entries.map(entry => [`docs/reference/${fileOf(entry)}`, entryPage(entry)] as const),
+    ['docs/reference/api/metrics.md', metricsPage()],
+    ['docs/reference/api/inspector.md', inspectorPage()],
   ])
 }
 
@@ -191,5 +249,5 @@ if (import.meta.main) {
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder)
   for (const [path, text] of pages) writeFileSync(join(root, path), text)
-  console.log(`docs/reference/api.md and ${entries.length} pages in docs/reference/api/ are written`)
+  console.log(`docs/reference/api.md and ${pages.size - 1} pages in docs/reference/api/ are written`)
 }

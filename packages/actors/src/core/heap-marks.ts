@@ -1,5 +1,5 @@
 // The levels at which a thread acts on its heap. Each is a share of the limit of V8's old generation, which is what
-// `maxOldGenerationSizeMb` and `--max-old-space-size` set. docs/operate/memory.md has the same table for users.
+// `maxOldGenerationSizeMb` and `--max-old-space-size` set. docs/operate/overload.md describes them for users.
 
 export const HEAP_MARKS = {
   /** Evictions go on until the heap is down to this. */

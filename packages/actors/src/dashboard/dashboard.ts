@@ -54,6 +54,10 @@ export async function inspect(system: System, options: InspectOptions = {}): Pro
  * Serves the dashboard of a system and its whole cluster: `const { url } = await dashboard(system)`. `npx troupe` finds
  * it too. By default it listens on loopback, is read-only, and shows no state. One node of a cluster is enough. Rejects
  * with InvalidCall if an option is invalid or the port is taken, and with SystemClosed.
+ *
+ * An alert can link to `#/actors/NAME`, `#/keys/GROUP/KEY`, `#/runs/WORKFLOW/KEY`, `#/nodes/NAME` or `#/groups/NAME`. A
+ * proxy may put the page under any path that ends in `/`. It must pass on the `Authorization` header, and must not
+ * buffer the log's stream.
  */
 export async function dashboard(system: System, options: DashboardOptions = {}): Promise<Dashboard> {
   const settings = serverSettingsOf(options)

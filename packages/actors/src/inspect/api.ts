@@ -14,7 +14,10 @@ export interface Inspector {
   view<N extends ViewName>(name: N, ...query: QueryArguments<N>): Promise<ViewResult<N>>
   /** Carries out an action: `await inspector.act('drain', { node: 'b' })`. */
   act<N extends ActionName>(name: N, input: ActionInput<N>): Promise<ActionResult<N>>
-  /** Yields the recent log lines of all nodes, and then new ones as they come, until `signal` aborts. */
+  /**
+   * Yields the recent log lines of all nodes, and then new ones as they come, until `signal` aborts. Nodes record lines
+   * only while the cluster has an inspector or a dashboard, and drop some under load.
+   */
   logs(options?: LogOptions): AsyncIterable<LogLine>
 }
 
@@ -140,7 +143,11 @@ export const STATUS_OF_ERROR = {
   unanswered: 504,
   unreachable: 502,
 } as const
-/** The `code` of an InspectError. */
+/**
+ * The `code` of an InspectError. `'failed'` means that an action was tried and has failed. After `'unanswered'`, it may
+ * still have taken effect. The others are `'bad-request'`, `'too-large'`, `'unauthorized'`, `'forbidden'`,
+ * `'not-found'` and `'unreachable'`.
+ */
 export type InspectErrorCode = keyof typeof STATUS_OF_ERROR
 
 /** An inspector could not take a view or carry out an action. */

@@ -29,7 +29,13 @@ const VIEW_TIMEOUT_MS = 15_000
 /** A profile may last a minute. */
 const PROFILE_TIMEOUT_MS = 60_000 + VIEW_TIMEOUT_MS
 
-/** Returns the inspector of the dashboard at a URL. It sends nothing until it is used. */
+/**
+ * Returns the inspector of the dashboard at a URL. It sends nothing until it is used.
+ *
+ * Any language can speak the protocol. Send `POST api/views/NAME` or `POST api/actions/NAME` with the query or input as
+ * JSON, and the header `Authorization: Bearer TOKEN`. `GET api/logs` gives server-sent events. A failure has a status
+ * from 400 on, with `{ code, message }`.
+ */
 export function connect(options: ConnectOptions): Inspector {
   // The argument may be a whole Dashboard or RunningDashboard, whose other fields are not options.
   const isDashboard = options instanceof Object && ('close' in options || 'pid' in options)

@@ -1,36 +1,59 @@
 // The views of a running cluster: what each one takes, and what it returns. It imports nothing, so pages can load it.
 //
 // Invariants:
-// - Views are plain JSON. A missing value is `null`. Times are ms since 1970, durations are ms, and shares are 0 to 1.
 // - Keys, names, state and errors are users' text. Whoever shows them must keep them as text.
 // - A view never fails because a node is silent. It has what the others know, and names that node in `unanswered`.
 //   Only `replicatedKeys` and `move` have no partial result.
 
-/** Each view by its name, with its query and its result. */
+/**
+ * Each view by its name, with its query and its result.
+ *
+ * Results are plain JSON: times are ms since 1970, durations are ms, shares are 0 to 1, and a missing value is `null`.
+ * If a node is silent, a view has what the others know, and names that node in `unanswered`. So an empty list means
+ * "none" only if `unanswered` is empty. Keys and messages may hold your users' text, so escape them.
+ */
 export interface Views {
+  /** The cluster, the node that answers, and what it allows. */
   about: { query: NoQuery; result: About }
+  /** What needs attention, the worst first. */
   problems: { query: NoQuery; result: ProblemsView }
+  /** The nodes, with their threads and links. */
   nodes: { query: NoQuery; result: NodesView }
+  /** The calls, time and faults of each behavior and handler, in the last one or two seconds. */
   behaviors: { query: NoQuery; result: BehaviorsView }
+  /** The busiest actors and keys. */
   actors: { query: ActorsQuery; result: ActorsView }
+  /** One actor or key, with its state and mailbox. It wakes no key. */
   actor: { query: Target; result: ActorView }
+  /** The running replicated groups, the least healthy first. It omits keys that sleep. */
   groups: { query: ListQuery; result: GroupsView }
+  /** The figures of `health().replicas`, and the moves of replicas that are under way. */
   replicas: { query: NoQuery; result: ReplicasView }
   /** The keys of a group of `sharded(replicated(…))`. It fails rather than leave out a key. */
   replicatedKeys: { query: PageQuery & { readonly group: string }; result: ReplicatedKeysView }
+  /** Whether a node may stop. A check that gets no answer has `ok: false`. */
   canStop: { query: { readonly node: string }; result: CanStopView }
   /** The progress of a decommission or a rebalance. It fails if the node `runsOn` does not answer. */
   move: { query: { readonly runsOn: string; readonly from?: string }; result: MoveView }
+  /** The shards and running keys of each node. */
   shards: { query: NoQuery; result: ShardsView }
+  /** The holders and waiters of locks, those with the most waiters first. */
   locks: { query: ListQuery; result: LocksView }
+  /** What each goroutine and running handler waits for. */
   waits: { query: ListQuery; result: WaitsView }
   /** Profiles the process that answers, for 5 `seconds` by default and 60 at most. */
   profile: { query: { readonly seconds?: number }; result: ProfileView }
+  /** The persistent groups. */
   stored: { query: NoQuery; result: StoredView }
+  /** The stored keys of a persistent group. */
   keys: { query: KeysQuery; result: KeysView }
+  /** Reminders, stored tells and unpublished events. */
   messages: { query: MessagesQuery; result: MessagesView }
+  /** The runs of workflows, stuck ones first. */
   runs: { query: RunsQuery; result: RunsView }
+  /** One run, with its last 1,000 steps. */
   run: { query: KeyTarget; result: RunView }
+  /** The readers of durable events, and their lag. */
   readers: { query: NoQuery; result: ReadersView }
 }
 export type NoQuery = Readonly<Record<string, never>>
@@ -101,32 +124,59 @@ export interface Problem {
   readonly advice: string | null
   readonly subject: Subject
 }
+/** The `kind` of a problem, and when it is reported. */
 export type ProblemKind =
+  /** The node that answers does not reach a majority of the voters. */
   | 'no-majority'
+  /** A node does not answer, or has been down for less than 10 minutes. */
   | 'silent-node'
+  /** A node is drained, or is leaving. */
   | 'leaving-node'
+  /** A thread is blocked. */
   | 'blocked-thread'
+  /** A thread's heap is over 85 % full. */
   | 'full-heap'
+  /** A thread has rejected asks in the last 10 s. */
   | 'overload'
+  /** A node cannot reach NATS or the store. */
   | 'link-down'
+  /** The clock of a node or its database is more than 3 s off. */
   | 'wrong-clock'
+  /** An actor takes half of a thread, or a key gets 50 calls a second and half of its behavior's calls. */
   | 'hot-actor'
+  /** A mailbox is 80 % full, or has 100 messages that are ten seconds of work. */
   | 'full-mailbox'
+  /** A turn has taken 5 s, and messages wait behind it. */
   | 'long-turn'
+  /** A replicated group has no majority, or has a replica over 1,000 entries behind. */
   | 'sick-group'
+  /** Replicated groups lack a current replica. */
   | 'under-replicated'
+  /** Replicated groups that no `sick-group` names lack a majority. */
   | 'unavailable-groups'
+  /** Missing disks may have all replicas of a group. */
   | 'uncounted-groups'
+  /** A node that may hold replicas is missing, and has not been decommissioned. */
   | 'missing-replicas'
+  /** A program lacks the behavior of a replicated group. */
   | 'unimported-group'
+  /** A lock has waiters, and has been held or waited for over 5 s. */
   | 'held-lock'
+  /** A run of a workflow is stuck. */
   | 'stuck-run'
+  /** Runs of a workflow have failed. */
   | 'failed-runs'
+  /** Runs of a workflow need attention. */
   | 'run-warning'
+  /** A job queue is paused. */
   | 'paused-queue'
+  /** A behavior's `index` throws for some keys. */
   | 'failing-index'
+  /** The store has keys of a group that no node has spawned, as after a rename. */
   | 'unspawned-group'
+  /** The handler of a stored message has failed. */
   | 'failing-message'
+  /** A reader of events is over 1,000 messages behind, or its last attempt has failed. */
   | 'lagging-reader'
 /** What a problem is about, with the fields that its view and its actions take. */
 export type Subject =

@@ -1,4 +1,4 @@
-// Every metric of a system: its name, unit and meaning. A test compares this table with that in docs/reference/metrics.md.
+// Every metric of a system: its name, unit and meaning. docs/reference/api/metrics.md is generated from this table.
 //
 // Names and units follow OpenTelemetry's semantic conventions: seconds, ratios from 0 to 1, and counted things in
 // braces.
@@ -18,6 +18,15 @@ interface Kinds {
 }
 type Row = readonly [name: string, kind: keyof Kinds, unit: string, by: string, text: string]
 
+/**
+ * Prometheus writes `_` for `.` in these names, and adds `_total` to counters.
+ *
+ * For actors inside `persistent`, `sharded`, `replicated` or a pool, the label `troupe.behavior` is an internal name
+ * such as `persistent(cart)`. Select by that label, and show `troupe.behavior.display`.
+ *
+ * `troupe.store.due.age` and `troupe.store.failing` describe the whole store, so take their maximum over the nodes, not
+ * their sum. A thread that does not answer within a second shows a utilization of 1.
+ */
 export const instruments = {
   busy: [
     'troupe.thread.utilization',

@@ -79,7 +79,8 @@ const OPTIONS = ['schema', 'lanes', 'timeout', 'migrate', 'password', 'ca']
 
 /**
  * A store in one SQLite file, which is created with its folder if need be. Processes of one machine can share it. It
- * must be on a local disk.
+ * must be on a local disk. Only its owner can read a new file. On Node.js 22, SQLite prints a warning, which
+ * `--disable-warning=ExperimentalWarning` turns off.
  */
 export function sqlite(path: string): SqliteDescription {
   if (typeof path !== 'string' || path === '' || path.includes('\0')) {
@@ -93,6 +94,23 @@ export function sqlite(path: string): SqliteDescription {
 /**
  * A store in PostgreSQL, for nodes on several machines. It needs the package `pg`. The URL also sets TLS, as in
  * `postgres://user:password@host/database?sslmode=verify-full`. The `key=value` pairs of `psql` work too.
+ *
+ * The `PG*` variables fill in what the string leaves out. Without a host, it connects to `localhost`, and a Unix socket
+ * is `postgres:///shop?host=/var/run/postgresql`. Of several hosts, each new connection picks one that accepts writes.
+ * The parameters `service`, `sslcrldir`, `requirepeer` and `gssencmode=require` are refused, and unknown ones are
+ * ignored. `channel_binding` is off by default.
+ *
+ * Without `sslmode`, the connection uses unverified TLS if the server takes it, and otherwise plain text. It verifies
+ * if a certificate is named. `verify-full`, `verify-ca`, `require`, `prefer` and `allow` all verify the authority and
+ * the host's name. `sslmode=verify-ca&uselibpqcompat=true` verifies only your own authority, `no-verify` nothing, and
+ * `disable` is plain text.
+ *
+ * With `ca` or `sslrootcert`, only that authority is trusted. `sslrootcert=system` adds those of the operating system,
+ * from Node.js 22.15 on. `sslrootcert`, `sslcert`, `sslkey` and `sslcrl` take PEM text, or a file that each connection
+ * reads again. `~/.postgresql` is not searched.
+ *
+ * The result hides a password from `console.log` and `JSON.stringify`. To give a store to another process, pass its
+ * URL.
  */
 export function postgres(url: string, options: PostgresOptions = {}): PostgresDescription {
   if (typeof url !== 'string' || !/^(postgres(ql)?:\/\/|\s*[a-z_]+\s*=)/.test(url)) {

@@ -33,9 +33,13 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
    */
   move(refs: AnyRef | readonly AnyRef[], to: Place): Promise<void>
   /**
-   * Brings newer code to the running system (docs/operate/deployment.md). `module` is the URL of a module whose behaviors have
-   * the names of the running ones and higher versions. Resolves when all actors run the new code. Rejects with
-   * UpgradeFailed, BehaviorUnavailable, InvalidCall or SystemClosed.
+   * Brings newer code to the running system (docs/operate/deployment.md). `module` is the URL of a module whose
+   * behaviors have the names of the running ones and higher versions. Resolves when all actors run the new code.
+   * Rejects with UpgradeFailed, BehaviorUnavailable, InvalidCall or SystemClosed.
+   *
+   * Later spawns use the new version, and a message for a removed handler fails with UnknownMethod. Supervised
+   * goroutines get the new code. Functions of `run` do not, nor do shared modules on the main thread. Goroutines of
+   * `system.go` are asked to end. After UpgradeFailed, call it again with the same version or a higher one.
    */
   upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded>
   /**
