@@ -26,7 +26,7 @@ const LEFT_OUT: Readonly<Record<string, { readonly on: readonly Place[]; readonl
   'docs/examples/cached.ts 1': { on: ['threads'], needs: 'a probe, for which a simulation at rest does not wait' },
   'docs/durable/failed-runs.md 1': { on: ['nodes'], needs: 'one process, as it prints the log among its results' },
   'docs/cluster/nodes.md 1': { on: ['threads'], needs: 'two processes' },
-  'docs/operate/second-process.md 1': { on: ['threads'], needs: 'two processes' },
+  'docs/operate/stores.md 2': { on: ['threads'], needs: 'two processes' },
 }
 
 /** These need a key's `idle` time to pass before it ends, as a rate limiter does. An eviction skips that time. */
