@@ -1,4 +1,4 @@
-// Pages that list things of the source list all of them, and nothing that is not there: errors, exports, rooms and files.
+// Pages that list things of the source list all of them, and nothing that is not there: errors, rooms and files.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as actors from '@troupe/actors'
@@ -18,15 +18,6 @@ test('docs/reference/errors.md names every error class with its code', () => {
   expect(classes.length).toBeGreaterThan(15)
   const fixed = classes.filter(([name]) => name !== 'Refusal') // whose code is the user's own
   expect([...rows].toSorted()).toEqual(fixed.map(([name, Class]) => `${name} ${new Class('x').code}`).toSorted())
-})
-
-test('the pages about hosts name all that @troupe/actors/hosting exports', () => {
-  const source = read('packages/actors/src/hosting/index.ts')
-  const lists = [...source.matchAll(/^export (?:type )?\{([^}]+)\}/gm)]
-  const names = lists.flatMap(([, list]) => list!.replaceAll(/\btype |\w+ as /g, '').match(/\w+/g)!)
-  expect(names.length).toBeGreaterThan(30)
-  const named = new Set((read('docs/actors/extending.md') + read('docs/reference/hosting.md')).match(/\w+/g))
-  expect(names.filter(name => !named.has(name))).toEqual([])
 })
 
 test('ARCHITECTURE.md maps every room, in the order of ROOMS', () => {

@@ -26,7 +26,7 @@ const NOTICE =
   '<!-- Written by `node test/tools/reference.ts` from the comments in the source: change those, not this page. -->'
 
 const INTRODUCTION = `Each entry point has a page with all its functions, options, events, errors and types.
-[Errors](errors.md) says what to do about each error. Authors of hosts also need [@troupe/actors/hosting](hosting.md).`
+[Errors](errors.md) says what to do about each error.`
 
 const cell = (text: string) => linked(text).replaceAll('\n\n', ' ').replaceAll('|', '\\|')
 /** With links to the documents, and the names of errors as code. */

@@ -14,7 +14,8 @@ export type StoreKind<S extends Store> = new (disk: Disk, options: StoreOptions,
 
 /**
  * Opens the store in a folder, and makes the folder if it does not exist. Rejects with a StoreError: `in-use` if
- * another process, thread or store has it open, `failed` if the disk cannot be read or written.
+ * another process, thread or store has it open, `failed` if the disk cannot be read or written. Open it in the
+ * `dataDir`, at most two folders deep, so that backups include it.
  */
 export async function openStore<S extends Store = Store>(
   directory: string,

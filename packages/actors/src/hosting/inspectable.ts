@@ -10,7 +10,10 @@ import { traitsOf } from '../core/behaviors/traits.ts'
 import type { Sends } from './host.ts'
 import type { RecordedActor } from './recording/recorded-actor.ts'
 
-/** A running actor, as the hooks of an `Inspection` see it. */
+/**
+ * A running actor, as the hooks of an `Inspection` see it. It has the `state`, the `options`, the `ref`, and `by` for
+ * functions such as `keyed`.
+ */
 export interface InspectedActor<State, Options = undefined> {
   readonly state: State
   /** For a composed behavior: its options. */
@@ -25,12 +28,16 @@ export interface InspectedActor<State, Options = undefined> {
   inner(): Promise<AnyBehavior>
 }
 
-/** What a behavior contributes to inspection. It defines the hooks that apply to it. */
+/**
+ * What a behavior contributes to inspection. It defines the hooks that apply to it. They run on the actor's thread
+ * while somebody inspects the system, maybe before `started` has ended, and must not change the state.
+ */
 export interface Inspection<State, Options = undefined> {
   /** Returns the value to show as the actor's state, if that hides its content in private fields. */
   readonly state?: (state: State) => unknown
   /** Returns the actor that a replica drives, whose state is then shown in place of the replica's. */
   inside?(state: State): RecordedActor | undefined
+  /** Returns a replica's view of its group. */
   replica?(actor: InspectedActor<State, Options>): InspectedReplica | undefined
   /** Returns a copy of a sharded group's table: the id of each shard's actor. The highest `epoch` counts. */
   shardTable?(actor: InspectedActor<State, Options>): InspectedShardTable
@@ -52,6 +59,7 @@ export interface Inspection<State, Options = undefined> {
   setAside?(actor: InspectedActor<State, Options>, reader: string, number: string): void
   /** Takes a lock from the holder with `token`, or from all holders. Resolves with how many have lost it. */
   breakLock?(actor: InspectedActor<State, Options>, lock: string, token: bigint | undefined): Promise<number>
+  /** Replaces the replica `from` of the actor's group by `to`. */
   replaceReplica?(actor: InspectedActor<State, Options>, from: string, to: string): Promise<void>
 }
 
@@ -68,12 +76,14 @@ export interface InspectedReplica {
   /** The voters. Only a leader knows their `lag`, in entries. */
   readonly voters: readonly { readonly member: string; readonly node: string; readonly lag: number | null }[]
 }
+/** A sharded group's table, as the hook `shardTable` gives it. */
 export interface InspectedShardTable {
   readonly group: string
   readonly shardCount: number
   readonly epoch: number
   readonly shards: readonly string[]
 }
+/** One node's part of a group without a table, as the hook `copies` gives it. */
 export interface InspectedCopies {
   readonly group: string
   readonly behavior: string
@@ -81,6 +91,7 @@ export interface InspectedCopies {
   /** The shards whose calls go to this node first, each with its number of running keys. */
   readonly shards: readonly { readonly shard: number; readonly keys: number }[]
 }
+/** Locks with their holders and waiters, as the hook `locks` gives them. */
 export interface InspectedLocks {
   readonly total: number
   readonly locks: readonly {
@@ -97,6 +108,7 @@ interface InspectedLockRequest {
   readonly permits: number
   readonly ageMs: number
 }
+/** A reader of durable events, as the hook `readers` gives it. */
 export interface InspectedReader {
   readonly reader: string
   readonly event: string

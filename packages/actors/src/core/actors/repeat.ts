@@ -24,7 +24,13 @@ export type RepeatDecision =
 
 export const KEY_REUSED = 'idempotency-key-reused'
 
-/** Decides whether a call with an idempotency key runs, gets the first call's reply, or is refused. It is pure. */
+/**
+ * Decides whether a call with an idempotency key runs, gets the first call's reply, or is refused. It is pure.
+ *
+ * Remember each call by its actor, its `handler` and `key.key`, with `key.digest ?? key.softDigest` and its outcome.
+ * Record it before it runs, and forget it if it fails with `ran: 'no'`. Gateways expect a host to remember calls for 5
+ * minutes. A persistent behavior keeps its own receipts, so forward its calls unchanged.
+ */
 export function decideRepeat(call: CallKey, { first, remembersMs, isIdempotent }: KeyHistory): RepeatDecision {
   if (first === undefined) {
     const isNew = call.age === undefined || (call.age <= remembersMs && call.age < Infinity)

@@ -12,6 +12,7 @@ const INITIAL_SLOTS = 64
 /** The stored form of `RecentKeys`: the number of each bucket and the hashes of its keys. */
 export type StoredRecentKeys = readonly (readonly [bucket: number, hashes: Uint8Array])[]
 
+/** Remembers the idempotency keys of the last minutes, in 16 to 32 bytes each: `new RecentKeys(ttlMs)`. */
 export class RecentKeys {
   readonly #bucketMs: number
   readonly #buckets = new Map<number, HashSet>()

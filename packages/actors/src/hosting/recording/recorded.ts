@@ -74,6 +74,7 @@ export function environmentOf(by: Sends): Surroundings {
  * imported it, so they can be serialized and stored.
  */
 export type BehaviorNames = NamedSource
+/** Returns the names of a behavior and of its wrappers, as data that you can store. `behaviorNamed` takes them. */
 export function namesIn(behavior: AnyBehavior): BehaviorNames {
   return namesOf((behavior as unknown as BehaviorValue)[source])
 }
