@@ -61,7 +61,11 @@ export interface Sent {
  */
 const MAX_INLINE_RUNS = 10_000
 
-/** Runs one actor without a system: `const p = probe(counter, 5)`. Its handlers run at once, in the test itself. */
+/**
+ * Runs one actor without a system: `const p = probe(counter, 5)`. Its handlers run at once, in the test itself. A fault
+ * rejects the ask that caused it, and other faults are thrown by `tell` or the next `advance`. Asks to a child reject,
+ * and `lookup` finds nothing. `ctx.now()` starts at 2001-01-01.
+ */
 export function probe<I extends unknown[], S, H>(b: Behavior<I, S, H>, ...init: I): Probe<Behavior<I, S, H>> {
   return new ActorProbe(b as unknown as BehaviorValue, init[0]) as unknown as Probe<Behavior<I, S, H>>
 }

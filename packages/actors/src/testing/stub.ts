@@ -32,7 +32,10 @@ export type Answers<P> = {
 
 type AnyAnswers = Readonly<Record<string, ((...args: unknown[]) => unknown) | undefined>>
 
-/** Makes a fake ref for tests, whose methods run the given functions inline: `stub<Reader>({ get: () => 3 })`. */
+/**
+ * Makes a fake ref for tests, whose methods run the given functions inline: `stub<Reader>({ get: () => 3 })`. If it
+ * throws on a tell, the sender gets the error. It cannot be sent to another thread.
+ */
 export function stub<P>(answers: Answers<P>): Ref<P> {
   return new StubRef(answers, new StubAddress(), undefined) as unknown as Ref<P>
 }

@@ -62,7 +62,8 @@ export class NotLinearizable extends Error {
 
 /**
  * Judges whether a history is linearizable by a model. The operations may come in any order. Throws HistoryError if one
- * of them cannot be right, such as one that returns before it is called.
+ * of them cannot be right, such as one that returns before it is called. Each overlapping operation can double the
+ * work. If the verdict is `undecided`, use more keys or shorter histories.
  */
 export function judge<State>(
   history: Iterable<Operation>,

@@ -5,7 +5,11 @@
 // search backtracks, so it may keep a state and pass it again in any order.
 import { isDeepStrictEqual } from 'node:util'
 
-/** One operation of a client, and its result. All times are of one clock that only goes forward, in any unit. */
+/**
+ * One operation of a client, and its result. All times are of one clock that only goes forward, in any unit. It has
+ * `client`, `op`, `input`, `output`, an optional `key`, and the times `call` and `return`. Its `status` is `'ok'` if it
+ * happened, `'fail'` if it certainly did not, and `'info'` if that is unknown, as after a timeout.
+ */
 export interface Operation {
   readonly client: number | string
   readonly call: number

@@ -16,7 +16,7 @@ const LINK_WINDOW_BYTES = 2 ** 20
  * Runs a system on simulated threads and in virtual time, and gives what the callback returns: `await simulate(1, async
  * sim => …)`. The same `seed` gives the same run. Rejects with SimulationFailed, which names the seed: when the
  * callback throws, when code waits for real time or I/O, or when nothing is left to happen and the callback still
- * waits.
+ * waits. There are two worker threads by default.
  */
 export async function simulate<T>(
   seed: number,

@@ -44,8 +44,13 @@ export class CrashTestFailed extends Error {
 
 /**
  * Runs a workflow in simulated time, and crashes its process at every point: before and after each commit, and during
- * each step. Pass its group: `crashTest(sharded(order), { input })`. Rejects with CrashTestFailed if a crash changes the
- * outcome or the effects, if a run gets stuck, or if the function sets a timer or reads a value that is not replayed.
+ * each step. Pass its group: `crashTest(sharded(order), { input })`. Rejects with CrashTestFailed if a crash changes
+ * the outcome or the effects, if a run gets stuck, or if the function sets a timer or reads a value that is not
+ * replayed.
+ *
+ * It does not detect reads of `process.env`. Inside steps, `Date`, `performance.now` and random numbers are simulated,
+ * but `Temporal.Now`, the clocks of `process` and `randomFillSync` are not. `observe` is called when the run has ended
+ * and nothing has been committed for 8 s, or after a minute at most.
  */
 export async function crashTest<Handlers extends RunHandlers, Actors = undefined, Effects = undefined>(
   group: Hosted<Keyed<Behavior<[], unknown, Handlers>>>,

@@ -67,7 +67,8 @@ const UNDER_WAY: ReadonlySet<unknown> = new Set<RunStatus>(['queued', 'running',
 
 /**
  * Replays each stored run that is under way against this code, as a node would after a deployment. It runs no step, and
- * only reads the store. Rejects with InvalidCall, or with StoreUnusable or StoreUnavailable if it cannot read the store.
+ * only reads the store. Rejects with InvalidCall, or with StoreUnusable or StoreUnavailable if it cannot read the
+ * store. In PostgreSQL, it needs only `usage` on the schema and `select` on its tables.
  */
 export async function replayRuns<Input>(
   workflow: Startable<Input, unknown>,
