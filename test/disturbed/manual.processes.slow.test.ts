@@ -21,7 +21,7 @@ const NOT_SIMULATED =
 const LEFT_OUT: Readonly<Record<string, { readonly on: readonly Place[]; readonly needs: string }>> = {
   'docs/actors/resources.md 1': { on: PLACES, needs: 'one thread, as it counts how often a resource opens' },
   'docs/actors/behaviors.md 2': { on: PLACES, needs: 'the real clock of AbortSignal.timeout' },
-  'docs/actors/extending.md 3': { on: PLACES, needs: 'keys that stay, as it prints their threads' },
+  'docs/actors/extending.md 2': { on: PLACES, needs: 'keys that stay, as it prints their threads' },
   'docs/operate/stores.md 1': { on: PLACES, needs: 'a real store' },
   'docs/examples/cached.ts 1': { on: ['threads'], needs: 'a probe, for which a simulation at rest does not wait' },
   'docs/durable/failed-runs.md 1': { on: ['nodes'], needs: 'one process, as it prints the log among its results' },

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { gated, tally, unstartable } from './fixtures/starts.ts'
 import { onBoth, stage, thrown } from './fixtures/stage.ts'
 
-/** As docs/reference/actors.md says. */
+/** As the comment of the spawn option `wait` says. */
 const MAX_PENDING_STARTS = 1024
 
 onBoth((the, threads) => {

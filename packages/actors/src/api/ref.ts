@@ -110,7 +110,8 @@ export interface Ref<B> {
   move(to: Place): Promise<void>
   /**
    * Backpressure: resolves when the actor has received all messages sent to it before, and its mailbox is at most half
-   * full. Await it now and then when you send a lot.
+   * full. Await it now and then when you send a lot. Without a `mailbox` limit, that is at most 32,768 messages and 8
+   * MiB.
    */
   ready(): Promise<void>
   /**

@@ -38,10 +38,13 @@ export class AskCycle extends coded('ask-cycle') {}
 export class TurnEnded extends coded('turn-ended') {}
 /**
  * An actor's background work did not end in time for a move, a leave or an upgrade, and was cut. The actor keeps its
- * state.
+ * state. Deferred replies among the arguments of a cut pipe are rejected.
  */
 export class WorkCut extends coded('work-cut') {}
-/** A turn took longer than its limit. */
+/**
+ * A turn took longer than its limit. Its `ctx` has ended, with its locks and waits. A persistent key gets a new actor,
+ * which loads the state and takes over the mailbox.
+ */
 export class TurnExpired extends coded('turn-expired') {}
 /** The thread of the actor, goroutine or channel has ended. */
 export class ThreadLost extends coded('thread-lost') {}
@@ -174,7 +177,10 @@ const OTHER_ERRORS = [
  */
 let classes: Map<string, (typeof ASK_ERRORS)[number] | (typeof OTHER_ERRORS)[number]> | undefined
 
-/** A value cannot be sent in a message. */
+/**
+ * A value cannot be sent in a message. Examples are a function, an instance without a `codec`, a boxed primitive, a
+ * `Map` with a named property, and a value that is over 1,000 levels deep.
+ */
 export class NotSendable extends TroupeError {
   /** The path to the offending part of the value, such as `.items[3].fn`. */
   readonly path: string

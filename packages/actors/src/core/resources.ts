@@ -24,7 +24,9 @@ export interface ResourceDefinition<T> {
    */
   open: (scope: ResourceScope) => T | PromiseLike<T>
   /**
-   * Closes the value, and may be async.
+   * Closes the value, and may be async. A thread closes its resources in reverse order of opening. They get the rest of
+   * the shutdown deadline, but at least 0.5 s, or 10 s without a deadline. A failure is logged, and does not fail
+   * `system.close()`. A thread for offloaded functions also closes them when it exits after 10 s without work.
    * @default the value's `Symbol.asyncDispose` or `Symbol.dispose`, if it has one
    */
   close?: (value: T) => unknown

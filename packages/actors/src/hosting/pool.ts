@@ -113,6 +113,12 @@ class PoolFailed extends Error {}
  * Several actors of a behavior behind one ref: `await system.spawn(pool(resizer, { size: 4 }), init)`. The members are
  * spread over the threads, and each gets a copy of the init, except for `shared` bytes. `ctx.spawn` takes a pool, too.
  * Only `'byKey'` keeps messages in order, for each key (docs/actors/pools.md). Throws InvalidCall.
+ *
+ * The ref leads to a router on the spawning thread, so blocking that thread delays the pool. Wrappers go inside:
+ * `pool(cached(b))`. Find a named pool with `lookup(pool(b), name)`. If a member's thread is lost, the messages that
+ * were sent to it fail, and a fresh member takes its place. If members fail more than `size` times in 10 s, and at
+ * least 6 times, the pool stops and escalates.
+ * Of the faults in a backlog, only the last one counts.
  */
 export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = {}): B {
   checkInner('pool', behavior as unknown as BehaviorValue, {
