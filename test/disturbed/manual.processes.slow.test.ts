@@ -30,7 +30,7 @@ const LEFT_OUT: Readonly<Record<string, { readonly on: readonly Place[]; readonl
 }
 
 /** These need a key's `idle` time to pass before it ends, as a rate limiter does. An eviction skips that time. */
-const NOT_EVICTED = new Set(['docs/start/recipes.md 1'])
+const NOT_EVICTED = new Set(['docs/start/concepts.md 1'])
 
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 const pages = globSync(['README.md', 'docs/{*,!(examples)/*}.md', 'packages/*/README.md'], { cwd: root })

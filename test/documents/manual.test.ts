@@ -45,7 +45,7 @@ test('an anchor is a heading in lower case, with letters, digits and hyphens alo
 
 /** What newcomers look for, and the section that shows each by a program. */
 const tasks = {
-  'limit a rate by customer': 'docs/start/recipes.md#limit-a-rate-by-customer',
+  'limit a rate by customer': 'docs/start/concepts.md#limit-a-rate-by-customer',
   'keep state across a restart': 'docs/durable/persistence.md#persistent-actors',
   'run one scheduled job in the cluster': 'docs/durable/reminders.md#run-a-scheduled-job-once-in-the-cluster',
   'lock a payment': 'docs/cluster/lock.md#lock-a-payment',

@@ -1,4 +1,4 @@
-// Each part of `ctx` under each host, while the actor runs and through an idle end. docs/reference/hosts.md must say what happens.
+// Each part of `ctx` under each host, while the actor runs and through an idle end. docs/start/choosing-a-host.md must say what happens.
 import { ActorStopped, behavior, type Ref, resource, thread } from '@troupe/actors'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'

@@ -1,4 +1,4 @@
-// Each part of `ctx` under each host, through a close and a restart from disk. docs/reference/hosts.md must say what happens.
+// Each part of `ctx` under each host, through a close and a restart from disk. docs/start/choosing-a-host.md must say what happens.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -19,6 +19,7 @@ export type Moved<T> = T & {
  * over before. It may be inside an object or an array.
  *
  * For `run`, it also takes the other objects that Node.js can transfer, such as a port, a web stream or a socket.
+ * Troupe closes them unless the function returns. Read the other side of a `TransformStream` before you await `run`.
  *
  * It fails with NotSendable in a state that is copied, in the options of a wrapper, and in the `init` of `sharded` or
  * `singleton`. `select`, `trySend`, and a `send` with a deadline or a signal take it only around the whole value. Do

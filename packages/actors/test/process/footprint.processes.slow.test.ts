@@ -1,5 +1,5 @@
 // Compares a process before Troupe is imported, while a plain system runs, and after its close. Each difference here has
-// its line in docs/reference/process.md.
+// its line in src/system/README.md.
 import { expect, test } from 'vitest'
 import { defining, project, runIn } from '../loading/project.ts'
 

@@ -1,5 +1,5 @@
 // The uses of Node.js APIs that are not public, apart from time/rebuilt-timers.ts and core/offload/file-blobs.ts.
-// docs/reference/process.md lists all.
+// system/README.md lists all.
 //
 // Invariant: on a runtime that lacks one of them, its function returns a neutral value.
 import type { Server, Socket } from 'node:net'

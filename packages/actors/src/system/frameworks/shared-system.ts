@@ -29,7 +29,8 @@ export interface SystemGetter<T> {
   /**
    * Starts the system now, except during a build. On SIGTERM or Ctrl-C, the process's HTTP servers finish their requests,
    * the system closes, and the process exits. A framework's own `process.exit` waits for that. It takes the options of
-   * `leaveOnSignal`, and replaces that call.
+   * `leaveOnSignal`, and replaces that call. After the signal, `process.exit` returns, and the code after it runs. With
+   * `NODE_ENV=development`, the shutdown does not wait for requests.
    */
   start(options?: SignalOptions): Promise<void>
   /** Closes the system, if it runs. A later call starts a new one. */
