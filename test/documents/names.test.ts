@@ -36,7 +36,7 @@ test('test/README.md names every folder of tests, and only what exists', () => {
 })
 
 // ── pages for those who change the code ─────────────────────────────────────────────────────────────────────────
-const inside = globSync(['ARCHITECTURE.md', 'docs/internals/decisions.md', 'packages/*/{src,test}/**/README.md'], {
+const inside = globSync(['ARCHITECTURE.md', 'DECISIONS.md', 'packages/*/{src,test}/**/README.md'], {
   cwd: root,
 })
 const sources = ['', 'packages/actors/src/', 'packages/ring/src/', 'packages/paxos/src/', 'packages/lock/src/']
