@@ -1,5 +1,5 @@
 // `pnpm bench [subject] [--json]`: runs one subject, or all, and prints what came out. What counts is ratios to peers
-// in the same run; docs/reference/benchmarks.md says how they are taken, and bench/README.md what each row gives.
+// in the same run; bench/RESULTS.md says how they are taken, and bench/README.md what each row gives.
 //
 // Invariants: standard output holds the table or the JSON and nothing else; progress goes to standard error, and only
 // to a terminal. Exit code 1: a trial failed. 2: the command line makes no sense. A missed goal is a result, not a

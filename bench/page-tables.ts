@@ -1,4 +1,4 @@
-// Which works of `pnpm bench` each table of docs/reference/benchmarks.md shows, and the ratios at its top.
+// Which works of `pnpm bench` each table of bench/RESULTS.md shows, and the ratios of docs/reference/benchmarks.md.
 //
 // A contender takes some three seconds for a work in each round. Keep the whole page within an hour.
 import type { Subject, Work } from './harness/runner.ts'

@@ -5,6 +5,7 @@ import type { Row } from './harness/runner.ts'
 import { HEADLINES, TABLES, worksOf } from './page-tables.ts'
 import { markdown, NOT_MEASURED, readmeWithRatios, withBlock, withRatios } from './page-text.ts'
 
+const results: string = readFileSync(new URL('RESULTS.md', import.meta.url), 'utf8')
 const page: string = readFileSync(new URL('../docs/reference/benchmarks.md', import.meta.url), 'utf8')
 const readme: string = readFileSync(new URL('../README.md', import.meta.url), 'utf8')
 
@@ -19,10 +20,10 @@ const jobs = (ratio: number, unsteady = 0): Row[] => pair('empty jobs, concurren
 
 test.each(Object.entries(TABLES))('the table %s has its works, and a place', (name, table) => {
   expect(() => worksOf(table)).not.toThrow()
-  expect(withBlock(page, name, 'new rows')).toContain(`${name} -->\n\nnew rows\n<!-- end -->`)
+  expect(withBlock(results, name, 'new rows')).toContain(`${name} -->\n\nnew rows\n<!-- end -->`)
 })
 
-test.each(HEADLINES)('the ratio $label is of a row on the page', ({ table: name, row, peer }) => {
+test.each(HEADLINES)('the ratio $label is of a row in RESULTS.md', ({ table: name, row, peer }) => {
   const table = TABLES[name]!
   const means = (table.subject.means ?? []).map(({ figure }) => figure)
   expect([...worksOf(table).flatMap(({ figures }) => figures), ...means].map(({ work }) => work)).toContain(row)
@@ -30,9 +31,9 @@ test.each(HEADLINES)('the ratio $label is of a row on the page', ({ table: name,
   expect(Object.keys(table.columns)).toContain(peer)
 })
 
-test('the page is measured in full, and the README repeats its ratios', () => {
-  expect(page.match(/^\| `\w+`, [35] rounds /gm)).toHaveLength(Object.keys(TABLES).length)
-  expect(page).not.toContain(NOT_MEASURED)
+test('all tables are measured, and the README repeats the ratios of the manual', () => {
+  expect(results.match(/^\| `\w+`, [35] rounds /gm)).toHaveLength(Object.keys(TABLES).length)
+  expect(results + page).not.toContain(NOT_MEASURED)
   expect(readme).toBe(readmeWithRatios(readme, page))
 })
 

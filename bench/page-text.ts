@@ -1,4 +1,4 @@
-// The generated parts of docs/reference/benchmarks.md and README.md, as Markdown.
+// The generated parts of bench/RESULTS.md, docs/reference/benchmarks.md and README.md, as Markdown.
 //
 // Invariant: a ratio changes only together with its table, so both are always of the same run.
 import { OURS, type Report, ROUNDS, type Row } from './harness/runner.ts'

@@ -1,8 +1,9 @@
-// `node bench/page.ts [TABLE…]` measures the tables of docs/reference/benchmarks.md, and writes them into the page.
+// `node bench/page.ts [TABLE…]` measures the tables of bench/RESULTS.md, and writes them into that file.
 // Leave the machine alone meanwhile. With `--rounds N` or `--quick` it only prints them.
 //
 // Invariants:
-// - Each table is written as soon as it is measured, together with its ratios on the page and in README.md.
+// - Each table is written as soon as it is measured, together with its ratios in docs/reference/benchmarks.md
+//   and README.md.
 // - A contender that fails or is not installed costs only its own cells. They say so, and the exit code is 1.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -12,6 +13,7 @@ import { table as reportText } from './harness/table.ts'
 import { TABLES, worksOf } from './page-tables.ts'
 import { markdown, NOT_MEASURED, readmeWithRatios, withBlock, withRatios } from './page-text.ts'
 
+const RESULTS = new URL('RESULTS.md', import.meta.url)
 const PAGE = new URL('../docs/reference/benchmarks.md', import.meta.url)
 const README = new URL('../README.md', import.meta.url)
 
@@ -31,7 +33,8 @@ async function update(name: string): Promise<boolean> {
   console.log(`${reportText(report)}\n\n${text}`)
   if (report.rows.length === 0) return false
   if (!options.quick && options.rounds === undefined) {
-    const page = withRatios(withBlock(readFileSync(PAGE, 'utf8'), name, text), name, report.rows)
+    const page = withRatios(readFileSync(PAGE, 'utf8'), name, report.rows)
+    writeFileSync(RESULTS, withBlock(readFileSync(RESULTS, 'utf8'), name, text))
     writeFileSync(PAGE, page)
     writeFileSync(README, readmeWithRatios(readFileSync(README, 'utf8'), page))
   }
@@ -39,7 +42,7 @@ async function update(name: string): Promise<boolean> {
 }
 
 const unknown = positionals.find(name => !Object.hasOwn(TABLES, name))
-if (unknown !== undefined) throw new Error(`the page has no table ${unknown}, only ${Object.keys(TABLES).join(', ')}`)
+if (unknown !== undefined) throw new Error(`RESULTS.md has no table ${unknown}, only ${Object.keys(TABLES).join(', ')}`)
 
 const incomplete: string[] = []
 for (const name of positionals.length > 0 ? positionals : Object.keys(TABLES)) {

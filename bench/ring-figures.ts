@@ -1,4 +1,4 @@
-// `node bench/ring-figures.ts`: measures the strategies of @troupe/ring for docs/reference/benchmarks.md, writes what it found to
+// `node bench/ring-figures.ts`: measures the strategies of @troupe/ring for bench/RESULTS.md, writes what it found to
 // docs/pictures/ring.json, and from that the pictures beside it and the table in the document. Takes some minutes.
 // `node bench/ring-figures.ts --draw` only draws and writes anew, from the figures that are there.
 //
@@ -15,7 +15,7 @@ import { ring } from './subjects/ring.ts'
 
 const PICTURES = new URL('../docs/pictures/', import.meta.url)
 const JSON_FILE = new URL('ring.json', PICTURES)
-const DOCUMENT = new URL('../docs/reference/benchmarks.md', import.meta.url)
+const DOCUMENT = new URL('RESULTS.md', import.meta.url)
 const TABLE = /(?<=<!-- written by bench\/ring-figures\.ts -->\n)[^]*?(?=<!-- end -->)/
 
 const STRATEGIES: readonly Strategy[] = ['ring', 'ketama', 'rendezvous', 'jump', 'maglev']

@@ -1,4 +1,4 @@
-// The figures of docs/reference/benchmarks.md as pictures (SVG) and as a table (Markdown). Pure: the same figures give the same
+// The figures of bench/RESULTS.md as pictures (SVG) and as a table (Markdown). Pure: the same figures give the same
 // text.
 //
 // Each picture has a line for each strategy, and on it a dot for each number of nodes; most axes are logarithmic, as
