@@ -25,6 +25,10 @@ const originals = new WeakMap<object, Refusal>()
  * Declares error classes, and their subclasses, as refusals: `declareRefusals({ HttpException })`. A handler that throws one
  * keeps its state, and the caller gets an instance of the nearest declared class, with the error's fields. Call it at the
  * top level of a module, before `createSystem`. Throws InvalidCall for anything but your own subclass of Error.
+ *
+ * The constructor does not run for the caller, so `#private` fields and `cause` are missing. A thread that has not loaded
+ * this module knows the classes only by name. So import it in an actor's file if that actor catches such errors, if
+ * another class has the same name, or if you declare a class under another name.
  */
 export function declareRefusals(classes: Readonly<Record<string, ErrorClass>>): void {
   if (typeof classes !== 'object' || classes === null || Array.isArray(classes))
