@@ -1,4 +1,4 @@
-// The figures of docs/operate/memory.md: `pnpm sizing`.
+// The figures of docs/operate/overload.md: `pnpm sizing`.
 //
 // Each is the growth from one batch to the next, so what a group or a store takes once does not count. Keys run on the
 // main thread, whose heap is measured after a full collection.

@@ -1,4 +1,4 @@
-// The manual as a whole: links and the pages that the source names exist, the index is complete, and guides are short.
+// The manual as a whole: links and the pages that the source names exist, the index is complete, and each part is short.
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path/posix'
 import { expect, test } from 'vitest'
@@ -6,11 +6,25 @@ import { root } from '../harness/run.ts'
 import { type Tree, treeOf } from '../tools/house.ts'
 
 const MAX_GUIDE_WORDS = 1_800
+/** The words of each part, by its heading in the index. `Front` is README.md and the index itself. */
+const PART_BUDGETS: Readonly<Record<string, number>> = {
+  Front: 2_000,
+  Start: 8_500,
+  Actors: 7_300,
+  Cores: 8_300,
+  Clusters: 13_300,
+  'Durable state and work': 9_500,
+  Web: 4_500,
+  Testing: 3_000,
+  Production: 10_800,
+  Reference: 7_800,
+}
 
 const tree: Tree = treeOf()
 const read = (file: string): string => tree.get(file)!
+const wordsOf = (file: string): number => read(file).match(/\S+/g)!.length
 const pages: string[] = [...tree.keys()].filter(file => file.endsWith('.md'))
-const guides: string[] = pages.filter(file => /^docs\/(?!reference|internals|examples)\w+\//.test(file))
+const guides: string[] = pages.filter(file => /^docs\/(?!reference|examples)\w+\//.test(file))
 
 /** What links to a page may name behind `#`: its headings, as GitHub writes them, and marks that were set by hand. */
 function anchorsOf(text: string): Set<string> {
@@ -93,7 +107,21 @@ test('each page is in the index once, and so in the sidebar of the site', () => 
 })
 
 test.each(guides)('%s is short enough to be read to its end', file => {
-  expect(read(file).match(/\S+/g)!.length).toBeLessThanOrEqual(MAX_GUIDE_WORDS)
+  expect(wordsOf(file)).toBeLessThanOrEqual(MAX_GUIDE_WORDS)
+})
+
+/** The hand-written pages under each heading of the index. */
+const parts = new Map<string, string[]>([['Front', ['README.md', 'docs/README.md']]])
+for (const section of read('docs/README.md').split(/^## /m).slice(1)) {
+  const listed = [...section.matchAll(/\]\((\w[^)#]*\.md)\)/g)].map(([, path]) => `docs/${path}`)
+  const written = listed.filter(file => !file.startsWith('docs/reference/api'))
+  if (written.length > 0) parts.set(section.slice(0, section.indexOf('\n')), written)
+}
+test.each([...parts])('the part %s of the manual keeps to its budget of words', (part, files) => {
+  expect(files.reduce((sum, file) => sum + wordsOf(file), 0)).toBeLessThanOrEqual(PART_BUDGETS[part] ?? 0)
+})
+test('the budgets of all parts add up to at most 75,000 words', () => {
+  expect(Object.values(PART_BUDGETS).reduce((sum, words) => sum + words)).toBeLessThanOrEqual(75_000)
 })
 
 test('only the page about upgrades and the changelog speak of earlier versions', () => {

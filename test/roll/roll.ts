@@ -18,7 +18,7 @@ const TIMEOUT_MS = 60_000
 const POLL_MS = 25
 /**
  * The actors of this many ended processes live on. Each such process makes every leave slower, on both releases
- * (docs/reference/clusters.md#limits), and with a hundred, two cores cannot keep a leave's deadline.
+ * (docs/cluster/nodes.md#limits), and with a hundred, two cores cannot keep a leave's deadline.
  */
 const OUTLIVED_PROCESSES = 30
 const PAGES = { release: "the release's page", tree: "this tree's page" }

@@ -75,7 +75,7 @@ test('a client whose group has lost its majority is told where to read on', asyn
       const { ref, leader } = await begin(cluster)
       cluster.kill(leader)
       cluster.kill(leader === 'a' ? 'b' : 'a')
-      await expect(ref.with({ deadline: 20_000 }).ask.deposit(1)).rejects.toThrow('docs/operate/recovery.md')
+      await expect(ref.with({ deadline: 20_000 }).ask.deposit(1)).rejects.toThrow('docs/operate/backups.md#disaster-recovery')
     },
     { nodes: 4 },
   )

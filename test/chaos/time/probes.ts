@@ -6,7 +6,7 @@ import type { System } from '@troupe/actors'
 import { mutex } from '@troupe/lock'
 import { bell, type Hosted } from './hosts.ts'
 
-/** The bounds that docs/reference/replicated.md states. */
+/** The bounds that docs/cluster/replicated.md states. */
 export const MAX_LATE_MS = 1_000
 export const MAX_LATE_AFTER_FAILOVER_MS = 10_000
 /** Timers are rounded to whole ms. */

@@ -62,7 +62,7 @@ export interface Health {
   readonly unconfirmedSince?: number
   /**
    * The used share of this process's ids for its own threads, for those of other nodes, or for actors, whichever is
-   * greatest (docs/reference/clusters.md). Absent below 0.5. Restart the process before this reaches 1.
+   * greatest (docs/cluster/nodes.md). Absent below 0.5. Restart the process before this reaches 1.
    */
   readonly idsUsed?: number
   /**

@@ -93,7 +93,7 @@ export interface NodeOptions {
   within?: number
   /**
    * Recovers a cluster that has lost a majority of its disks for good. The node named `from` starts a new cluster from its
-   * `dataDir`, and the others join it with empty folders. Acknowledged changes may be lost: read docs/operate/recovery.md first.
+   * `dataDir`, and the others join it with empty folders. Acknowledged changes may be lost: read docs/operate/backups.md#disaster-recovery first.
    * It happens once for each `id`, and other nodes ignore it.
    * @default none
    */

@@ -1,4 +1,4 @@
-// The rule by which queues refuse asks. docs/internals/overload.md has the reasons.
+// The rule by which queues refuse asks. packages/actors/src/core/turns/overload/README.md has the reasons.
 //
 // In a queue that is too long, each ask gets its turn just before its deadline, so all replies come too late. To end
 // that, the queue refuses some asks at its head. The ask behind them then has more time left.
