@@ -185,7 +185,7 @@ test.each([5, 41])('a close that overtakes the start of a singleton reports no f
     seed,
     async sim => {
       const faults: string[] = []
-      sim.on('fault', ({ error }) => faults.push(error.message))
+      sim.on('fault', ({ error }) => faults.push(String(error)))
       await sim.spawn(singleton(clock))
       if (seed === 41) await sim.sleep(0.2)
       await sim.close({ drain: false })
