@@ -1,12 +1,15 @@
 // The interface that balancing requires of its thread.
 import type { Address } from '../actors/address.ts'
-import type { UpgradeThread } from '../upgrade/thread.ts'
+import type { GoroutineThread } from '../goroutines/thread.ts'
+import type { MovingThread } from '../moving/thread.ts'
 
-export interface BalanceThread extends UpgradeThread {
+type Base = MovingThread & GoroutineThread
+
+export interface BalanceThread extends Base {
   readonly core: BalanceThread
   /** Counts the messages that this thread has sent, modulo 2³². An ask and its reply count as two. */
   readonly sentMessages: number
-  readonly platform: UpgradeThread['platform'] & {
+  readonly platform: Base['platform'] & {
     /** True if a running thread of this process has no actors, and none is on its way from here. */
     isEmpty?(thread: number): boolean
     /**
@@ -14,7 +17,7 @@ export interface BalanceThread extends UpgradeThread {
      */
     flush?(): void
   }
-  readonly calls: UpgradeThread['calls'] & {
+  readonly calls: Base['calls'] & {
     /** Moves an actor to the thread `to` for load balancing, by the deadline `until`. A pinned actor stays. */
     shift(address: Address, to: number, until: number): Promise<void>
     /** Asks a thread for its load sample (sampling.ts). */

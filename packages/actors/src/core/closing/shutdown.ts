@@ -15,6 +15,7 @@ import { beginStopping, requestStop } from '../supervision/stop.ts'
 import { reportUnrouted, routesMessages } from '../turns/turns.ts'
 import { WaitingResidents } from './waiting-residents.ts'
 import { runInBatches } from '../supervision/loss-backlog.ts'
+import type { SupervisionThread } from '../supervision/thread.ts'
 import type { ClosingThread } from './thread.ts'
 
 /** The time that open turns get to finish when the system closes. */
@@ -73,7 +74,7 @@ function failClosed(ask: Ask): void {
 }
 
 /** Rejects all remaining asks, moves and channel waits after the last actor has stopped. */
-export function rejectAsks(core: ClosingThread): void {
+export function rejectAsks(core: SupervisionThread): void {
   core.channels.close()
   core.replacements.changed()
   for (const { address, extra } of core.handoffs.departures.leaving) {
@@ -85,7 +86,7 @@ export function rejectAsks(core: ClosingThread): void {
 }
 
 /** Fails asks to actors of a lost thread. Asks that the thread never read are left to its replacement. */
-export function failAsks(core: ClosingThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
+export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
   const fail = (ask: Ask): void => {
     const about = { actor: ask.target.id, method: ask.method, ran: 'unknown' as const, cause }
     const error = core.nodes.lossOf(thread, what => `${inMessage(ask.target.id, ask.method)}: ${what}`, about)
@@ -109,7 +110,7 @@ export function failAsks(core: ClosingThread, asks: readonly Ask[], thread: numb
  * Handles the end of another thread. `inOrder` is true if it shut down gracefully, after moving its actors and
  * channels.
  */
-export function loseThread(core: ClosingThread, thread: number, reason: unknown, inOrder = false): void {
+export function loseThread(core: SupervisionThread, thread: number, reason: unknown, inOrder = false): void {
   if (!inOrder) loseChannels(core.channels, thread)
   const asks = [...core.asks].filter(({ target }) => core.routes.threadIdOf(target) === thread)
   // A thread that shut down gracefully has forwarded the asks for its actors, so fail only those addressed to the

@@ -2,7 +2,8 @@
 //
 // Invariant: all this state belongs to one thread. Other threads learn of it only through calls.
 import type { Address } from '../actors/address.ts'
-import type { GroupThread } from '../groups/thread.ts'
+import type { ClosingThread } from '../closing/thread.ts'
+import type { FailoverThread } from '../failover/thread.ts'
 import type { LastHandoff } from './last-handoff.ts'
 import type { Left } from './left-behind.ts'
 import type { Names } from './names.ts'
@@ -12,8 +13,11 @@ import type { OrderBarriers } from './order-barriers.ts'
 import type { Stalls } from './stalls.ts'
 import type { Sites } from '../peers/sites.ts'
 
-export interface ClusterThread extends GroupThread {
+type Base = FailoverThread & ClosingThread
+
+export interface ClusterThread extends Base {
   readonly core: ClusterThread
+  readonly groups: Base['groups'] & { endSettled(force: boolean): void }
   readonly nodes: Nodes
   readonly names: Names
   readonly retirements: Retirements
@@ -22,7 +26,7 @@ export interface ClusterThread extends GroupThread {
   readonly systemAddresses: Map<number, Address>
   readonly stalls: Stalls
   readonly barriers: OrderBarriers
-  readonly inbound: GroupThread['inbound'] & {
+  readonly inbound: Base['inbound'] & {
     receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
   }
   /** By topic: the tasks to run after the cluster has declared this node down. */
@@ -34,7 +38,7 @@ export interface ClusterThread extends GroupThread {
   lostThread(thread: number, reason?: unknown, inOrder?: boolean): void
   /** Records the replacement of a lost thread; NOBODY if it has none. */
   setReplacement(lost: number, replacement: number): void
-  readonly calls: GroupThread['calls'] & {
+  readonly calls: Base['calls'] & {
     /** Probes a named actor. Its name is claimed again if it is alive, and released otherwise. */
     named(address: Address, name: string): void
     /** Resolves with undefined if the actor's node cannot answer. */

@@ -14,6 +14,9 @@ import type { Turn } from '../turns/turn.ts'
 export interface ContextThread extends GoroutineThread {
   readonly core: ContextThread
   readonly spawning: Spawning
+  readonly checkpoints: GoroutineThread['checkpoints'] & { placed(cell: Cell): void }
+  readonly leaseGate: GoroutineThread['leaseGate'] & { bind(cell: Cell): void }
+  readonly stalls: GoroutineThread['stalls'] & { noteGuest(thread: number): void }
   /** Runs functions outside of the actors' threads, for `run` (core/offload/runs.ts). */
   readonly offloads: GoroutineThread['offloads'] & {
     /** Starts an offloaded function call. It is cancelled when the incarnation of `owner` ends, or by `signal`. */

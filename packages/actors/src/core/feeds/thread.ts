@@ -3,9 +3,9 @@
 // Invariant: every thread is a Core (core/thread/core.ts) and implements this interface, so the cast in `threadOf` is
 // safe.
 import type { ThreadFeeds } from './feeds.ts'
-import type { OffloadThread } from '../offload/thread.ts'
+import type { ContextThread } from '../context/thread.ts'
 
-export interface FeedThread extends OffloadThread {
+export interface FeedThread extends ContextThread {
   readonly core: FeedThread
   readonly feeds: ThreadFeeds
 }

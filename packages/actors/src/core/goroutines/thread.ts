@@ -3,7 +3,7 @@
 // Invariant: every thread is a Core (core/thread/core.ts), which implements this interface. So the cast below is safe.
 import type { Address } from '../actors/address.ts'
 import type { ArgumentChannels, Channel } from '../channels/ends.ts'
-import type { FailoverThread } from '../failover/thread.ts'
+import type { ClosingThread } from '../closing/thread.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ScopeOwner } from '../turns/scope-owner.ts'
 import type { TurnContext } from '../turns/turn.ts'
@@ -24,15 +24,15 @@ export type ThreadStatus = 'idle' | 'busy' | 'unavailable'
 /** A new goroutine, with the channels among its arguments. */
 export type StartedGoroutine = ArgumentChannels & { readonly started: Started }
 
-export interface GoroutineThread extends FailoverThread {
+export interface GoroutineThread extends ClosingThread {
   readonly core: GoroutineThread
-  readonly platform: FailoverThread['platform'] & {
+  readonly platform: ClosingThread['platform'] & {
     /** Returns the current status of another thread of this process. */
     threadStatus?(thread: number): ThreadStatus
   }
   readonly goroutines: Goroutines
   /** Spawns the actor that a goroutine runs in (core/context/spawn.ts). */
-  readonly spawning: FailoverThread['spawning'] & {
+  readonly spawning: ClosingThread['spawning'] & {
     goroutine(
       by: Cell | undefined,
       code: GoroutineValue,
@@ -47,7 +47,7 @@ export interface GoroutineThread extends FailoverThread {
   /** Says what a goroutine waits for, as `troupe waits` does. */
   describeWaitsOf(goroutine: Cell): string
   log(cell: Cell, level: string, text: string, data: unknown): void
-  readonly calls: FailoverThread['calls'] & {
+  readonly calls: ClosingThread['calls'] & {
     /** Hands a goroutine's thread a channel of the copies of its task (task-copy.ts). */
     followGoroutine(goroutine: Address, end: object): void
     /**

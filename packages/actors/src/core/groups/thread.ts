@@ -5,19 +5,21 @@ import type { Group, Groups } from './groups.ts'
 import type { LeaseGate } from './lease-gate.ts'
 import type { StateChecks } from './state-checks.ts'
 import type { Suspects } from '../failover/suspects.ts'
-import type { FeedThread } from '../feeds/thread.ts'
+import type { ContextThread } from '../context/thread.ts'
+import type { Address } from '../actors/address.ts'
 import type { KeyedGroup } from '../actors/keyed-ref.ts'
 import type { Context } from '../context/context.ts'
 
-export interface GroupThread extends FeedThread {
+export interface GroupThread extends ContextThread {
   readonly core: GroupThread
   readonly groups: Groups
+  readonly routes: ContextThread['routes'] & { locate(address: Address, epoch: number): void }
   /** The class of `ctx`, for hosts that extend it. */
   readonly contextClass: typeof Context
   readonly leaseGate: LeaseGate
   readonly stateChecks: StateChecks
   readonly suspects: Suspects
-  readonly calls: FeedThread['calls'] & { send(thread: number, operation: 'logOnce', args: unknown): void }
+  readonly calls: ContextThread['calls'] & { send(thread: number, operation: 'logOnce', args: unknown): void }
   sleep(ms: number): Promise<void>
 }
 

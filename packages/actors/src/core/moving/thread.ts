@@ -11,14 +11,14 @@ import type { BatchHeader } from './key-batches.ts'
 import type { Handoffs } from './moves.ts'
 import type { Routes } from './routes.ts'
 import type { LiveRoute } from './live-route.ts'
-import type { ClosingThread } from '../closing/thread.ts'
+import type { SupervisionThread } from '../supervision/thread.ts'
 import type { MovedKeys } from './carried-keys.ts'
 
-export interface MovingThread extends ClosingThread {
+export interface MovingThread extends SupervisionThread {
   readonly core: MovingThread
   readonly routes: Routes
   readonly handoffs: Handoffs
-  readonly stateChecks: ClosingThread['stateChecks'] & {
+  readonly stateChecks: SupervisionThread['stateChecks'] & {
     /** Warns if a state that other code may have written lacks a field of this code's `state()`. */
     compareFields(cell: Cell): void
   }
@@ -35,7 +35,7 @@ export interface MovingThread extends ClosingThread {
   /** Records that another thread has forwarded this thread's pending ask, with id `number`, to the actor `to`. */
   forwarded(number: number, to: Address, sentTo: number | undefined): void
 
-  readonly checkpoints: ClosingThread['checkpoints'] & {
+  readonly checkpoints: SupervisionThread['checkpoints'] & {
     /**
      * `leaving`: the actor's hook before a move has run. `arrived`: the actor has arrived with its state. `returned`: a
      * committed move was undone because the target was lost.
@@ -51,21 +51,21 @@ export interface MovingThread extends ClosingThread {
     /** Returns a test for the actors that a lost thread of this node was offered, and has not saved. */
     unsavedCopiesOf(thread: number): (address: Address) => boolean
   }
-  readonly feeds: ClosingThread['feeds'] & {
+  readonly feeds: SupervisionThread['feeds'] & {
     /**
      * Restores an arriving actor's feed (the events that it publishes, and their subscribers) and its subscriptions to
      * other actors' feeds.
      */
     take(cell: Cell, data: never, isOld: boolean): void
   }
-  readonly names: ClosingThread['names'] & {
+  readonly names: SupervisionThread['names'] & {
     /** The thread that holds the name registry, as far as this thread knows. */
     readonly registryThread: number
     arriving(name: string, address: Address): void
     /** Updates the registry after a named actor has moved from or to another node. */
     moved(name: string, address: Address, to: number): void
   }
-  readonly stalls: ClosingThread['stalls'] & {
+  readonly stalls: SupervisionThread['stalls'] & {
     /**
      * On a main thread: tells the hub (the node's networking thread) that an actor related to these threads' nodes
      * moves in or out. If such a node fails, the hub then cannot answer in this thread's place.
@@ -79,17 +79,17 @@ export interface MovingThread extends ClosingThread {
     excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void
     flushRead(from: number, ticket: number): void
   }
-  readonly leaseGate: ClosingThread['leaseGate'] & {
+  readonly leaseGate: SupervisionThread['leaseGate'] & {
     /** Lets the actor start turns only while its node holds a lease, here and after any move. */
     bind(cell: Cell): void
   }
-  readonly groups: ClosingThread['groups'] & {
+  readonly groups: SupervisionThread['groups'] & {
     /** True if the route leads to a keyed actor (a virtual actor, addressed by key) or to a router of such actors. */
     isKeyed(route: LiveRoute): boolean
     /** Records that the actor has ended or was last seen on a lost node. If it is a router, keyed messages wait. */
     noteGone(route: LiveRoute): void
   }
-  readonly calls: ClosingThread['calls'] & {
+  readonly calls: SupervisionThread['calls'] & {
     move(address: Address, to: number, until: number): Promise<void>
     shift(address: Address, to: number, until: number): Promise<void>
     ready(address: Address): Promise<void>
@@ -99,7 +99,7 @@ export interface MovingThread extends ClosingThread {
     ask(thread: number, operation: 'knows', behavior: [Source | RemoteBehavior, protocol: number]): Promise<unknown>
   }
 
-  readonly nodes: ClosingThread['nodes'] & {
+  readonly nodes: SupervisionThread['nodes'] & {
     isDown(thread: number): boolean
     /** The protocol release of a remote thread's node; 0 if it is not known. */
     /** The threads of other nodes that this thread has had contact with and believes to be alive. */
@@ -112,8 +112,8 @@ export interface MovingThread extends ClosingThread {
      */
     readonly losses: { bounced(ticket: number): void; reportedTo(home: number): readonly number[] }
   }
-  readonly takeover: ClosingThread['takeover'] & TakeoverForMoves
-  readonly retirements: ClosingThread['retirements'] & RetirementsForMoves
+  readonly takeover: SupervisionThread['takeover'] & TakeoverForMoves
+  readonly retirements: SupervisionThread['retirements'] & RetirementsForMoves
 }
 
 /** The part of failover that moves use: state for the replacement of a lost thread (core/failover/takeover.ts). */

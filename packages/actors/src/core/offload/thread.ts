@@ -1,5 +1,5 @@
 // The interface that offloaded functions require of their thread and its platform.
-import type { ContextThread } from '../context/thread.ts'
+import type { ChannelThread } from '../channels/thread.ts'
 import type { JobOutcome } from './job.ts'
 import type { Offloading } from './queue.ts'
 import type { Offloads } from './runs.ts'
@@ -12,11 +12,11 @@ export type RunBatch = readonly unknown[]
 /** Pairs of a run's number and its outcome or failure. A primitive result stands for itself. */
 export type OutcomeBatch = readonly unknown[]
 
-export interface OffloadThread extends ContextThread {
+export interface OffloadThread extends ChannelThread {
   readonly core: OffloadThread
   readonly offloads: Offloads
-  readonly platform: ContextThread['platform'] & { readonly offloading: Offloading }
-  readonly calls: ContextThread['calls'] & {
+  readonly platform: ChannelThread['platform'] & { readonly offloading: Offloading }
+  readonly calls: ChannelThread['calls'] & {
     /** Passes a run's progress to its caller's thread. */
     ask(
       thread: number,

@@ -5,7 +5,7 @@
 // Invariant: every call that another node may make has a schema. User data is `any`, and its reader checks it.
 import type { Address } from '../actors/address.ts'
 import type { ActorRef } from '../actors/ref.ts'
-import type { BalanceThread } from '../balance/thread.ts'
+import type { WholeThread } from './thread.ts'
 import { OVERFLOWS } from '../channels/channel.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Ended } from '../turns/self-calls.ts'
@@ -39,14 +39,14 @@ export type CallSchema =
   | (() => CallSchema)
 
 /** The services of the receiving thread that the handlers of internal RPCs between threads may use. */
-export interface CalledThread extends BalanceThread {
+export interface CalledThread extends WholeThread {
   /** This thread's client of the store of persistent actors (store/client.ts), once an actor has needed it. */
   readonly storeClient: { close(ms: number): Promise<number> } | undefined
   /** The indexes of the persistent groups that were spawned on this thread (persistent/indexes/group-index.ts). */
   readonly indexes: ReadonlyMap<string, { answerWorker(question: never, version: number): unknown }> | undefined
   /** On the main thread: whether the program listens to a system event. Undefined before it has added any listener. */
   hasListener: ((event: string) => boolean) | undefined
-  readonly calls: BalanceThread['calls'] & {
+  readonly calls: WholeThread['calls'] & {
     childLost(parent: Address, child: Address): void
     endedOn(thread: number, watcher: Cell, how: Ended): void
   }

@@ -11,7 +11,7 @@ import { handlerIn } from '../behaviors/built-in.ts'
 import { Behaviors, Upgrades } from '../behaviors/registry.ts'
 import { expectRefusals } from '../values/declared-refusals.ts'
 import { ActorCalls } from './actor-calls.ts'
-import type { BalanceThread } from '../balance/thread.ts'
+import type { WholeThread } from './thread.ts'
 import type { CalledThread } from './call-schemas.ts'
 import { Channels } from '../channels/channels.ts'
 import { Context } from '../context/context.ts'
@@ -82,7 +82,7 @@ const POOLED_MAILBOXES = 1024
 /** The number of large mailboxes to keep in the pool. Each can take up to 2 MB. */
 const POOLED_LARGE_MAILBOXES = 4
 
-export class Core extends Messaging implements BalanceThread {
+export class Core extends Messaging implements WholeThread {
   readonly platform: ThreadPlatform
   readonly limits: SystemLimits
   readonly scheduler: Scheduler

@@ -7,7 +7,7 @@ import { type Ask, Chain, type From } from '../actors/ask.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { ActorCalls } from './actor-calls.ts'
 import { callNames } from './call-table.ts'
-import type { ClusterThread } from '../cluster/thread.ts'
+import type { WholeThread } from './thread.ts'
 import type { Undelivered } from '../actors/dead-letters.ts'
 import { CHANNEL_WORDS, ChannelFrame, CLAIM, CLAIM_WORDS, ENDS, readChannelFrame } from '../frames/channel-frame.ts'
 import { type PackedError, type TroupeError, unpackError } from '../errors.ts'
@@ -26,8 +26,8 @@ import { SHARES } from '../platform.ts'
 /** A channel's string of up to this size is decoded as it arrives, which costs less than a buffer for its bytes. */
 const MAX_EAGER_STRING_BYTES = 1024
 
-interface InboundThread extends ClusterThread {
-  readonly calls: ClusterThread['calls'] & Pick<ActorCalls, 'allows' | 'receive'>
+interface InboundThread extends WholeThread {
+  readonly calls: WholeThread['calls'] & Pick<ActorCalls, 'allows' | 'receive'>
 }
 
 export class Inbound {

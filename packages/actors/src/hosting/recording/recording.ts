@@ -11,6 +11,7 @@ import type { ActorRef } from '../../core/actors/ref.ts'
 import { handlerIn } from '../../core/behaviors/built-in.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { type ActorId, type ErrorAbout, InvalidCall, TroupeError } from '../../core/errors.ts'
+import type { FeedThread } from '../../core/feeds/thread.ts'
 import type { GroupThread } from '../../core/groups/thread.ts'
 import { Cell } from '../../core/turns/cell.ts'
 
@@ -44,7 +45,7 @@ export interface Watch {
 }
 
 export class Recording implements EffectRecorder {
-  readonly core: GroupThread
+  readonly core: GroupThread & FeedThread
   readonly cell: Cell
   readonly behavior: BehaviorValue
   readonly timers = new Map<number, Timer>()
@@ -61,7 +62,7 @@ export class Recording implements EffectRecorder {
   effects: Wanted[] = []
 
   /** `self`: the ref through which other actors address this one. */
-  constructor(core: GroupThread, behavior: BehaviorValue, self: RoutedRef) {
+  constructor(core: GroupThread & FeedThread, behavior: BehaviorValue, self: RoutedRef) {
     this.core = core
     this.key = self.key
     const loaded = core.behaviors.load(behavior)

@@ -10,7 +10,7 @@ import { isOwnWork } from '../../core/turns/cancellation/waits.ts'
 import { performance } from 'node:perf_hooks'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { CountedAsk, KeepAlive } from '../../core/keep-alive.ts'
-import type { BalanceThread } from '../../core/balance/thread.ts'
+import type { WholeThread } from '../../core/thread/thread.ts'
 import { hasUnfinishedMessages } from '../../core/thread/waiting.ts'
 import type { Endpoint } from '../../runtime/inspection/endpoint.ts'
 import type { NodePlatform } from '../../runtime/threads/node-platform.ts'
@@ -38,13 +38,13 @@ const SIGNAL_GRACE_MS = 3_000
 export const IDLE_QUESTION = 'idle'
 
 /** Returns the thread's count of sent messages, or null if it has work. */
-export function sentWhenIdle(core: BalanceThread): number | null {
+export function sentWhenIdle(core: WholeThread): number | null {
   const hasWork = (core.platform as NodePlatform).loop.idleSince === undefined || hasUnfinishedMessages(core)
   return hasWork ? null : core.sentMessages
 }
 
 interface IdleExitDeps {
-  readonly core: BalanceThread
+  readonly core: WholeThread
   readonly endpoint: Endpoint
   /** The ids of the other threads that host actors. */
   hosts(): readonly number[]

@@ -13,7 +13,7 @@ import { FLUSH, PASSIVATE_IF_IDLE } from '../../core/behaviors/built-in.ts'
 import type { RootSpawnOptions, SpawnOptions } from '../../core/context/spawn.ts'
 import { MoveFailed } from '../../core/errors.ts'
 import { workLimitOf } from '../../core/supervision/settling.ts'
-import type { BalanceThread } from '../../core/balance/thread.ts'
+import type { WholeThread } from '../../core/thread/thread.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
@@ -119,7 +119,7 @@ export class Disturber {
 
   /** Moves an actor as `ref.move` does, but does not pin it. */
   #move(cell: Cell): void {
-    const core = cell.core as BalanceThread
+    const core = cell.core as WholeThread
     const { platform, nodes, limits, handoffs } = core
     const { random } = this.#scheduler
     const local = Array.from({ length: platform.threads }, (_, thread) => platform.current(thread))
