@@ -44,7 +44,7 @@ const ROOMS: readonly Room[] = [
   ...folders('core/channels core/supervision core/closing core/moving core/failover', NOTHING, true),
   ...folders('core/goroutines core/context core/offload core/feeds', NOTHING, true),
   ...folders('core/groups core/cluster core/upgrade core/balance core/thread', NOTHING, true),
-  ...folders('core/membership core/links', NOTHING, true),
+  ...folders('runtime/membership runtime/links', NOTHING, true),
   ...folders('disk', /^(node:(crypto|fs|fs\/promises|path|sqlite|zlib)|msgpackr\/pack)$/),
   room('store', /^packages\/actors\/src\/store\/[\w-]+\.ts$/, NOTHING, true),
   ...folders('store/sql', ANYTHING),

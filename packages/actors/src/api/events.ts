@@ -4,7 +4,7 @@
 import type { StoreHealth } from '../store/health.ts'
 import type { DeadLetter } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
-import type { MemberState } from '../core/membership/events.ts'
+import type { MemberState } from '../runtime/membership/events.ts'
 import type { Place, Spot } from './scope.ts'
 
 /**

@@ -6,7 +6,7 @@
 // - A lost message is detected at the next one, and ends the connection. The session above resends over a new one.
 // - Bytes that are unconfirmed after PROBE_INTERVAL_MS cause a probe, which detects the loss of the last message.
 // - An idle connection sends nothing.
-import type { Credentials } from '../core/links/handshake.ts'
+import type { Credentials } from '../runtime/links/handshake.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from '../runtime/net/transport.ts'
 
 /** The kinds of packets, fixed on the wire. `welcome` answers `open`, `have` answers `probe`, and `end` is the last. */

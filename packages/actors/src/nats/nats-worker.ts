@@ -2,7 +2,7 @@
 // and the main thread calls `lookup` (system/cluster/remote.ts).
 //
 // Invariant: a missing server, wrong credentials or a missing permission are reported before the node starts.
-import type { NodeIdentity } from '../core/links/errors.ts'
+import type { NodeIdentity } from '../runtime/links/errors.ts'
 import type { Carrier } from '../runtime/net/transport.ts'
 import type * as remote from './remote.ts'
 import type { NatsSettings } from './options.ts'

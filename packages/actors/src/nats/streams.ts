@@ -9,7 +9,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { JetStreamClient, JetStreamManager, StoredMsg, StreamInfo } from '@nats-io/jetstream'
 import type { MsgHdrs, NatsConnection } from '@nats-io/transport-node'
-import type { NodeIdentity } from '../core/links/errors.ts'
+import type { NodeIdentity } from '../runtime/links/errors.ts'
 import type { Cursor, JetStreamEndpoint } from './cursor.ts'
 import type { SentMessage, SentBody } from './duplicates.ts'
 import { type Labels, MAX_HEADER_BYTES, readLabels, writeLabels } from './labels.ts'

@@ -8,7 +8,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import { InvalidCall } from '../core/errors.ts'
-import { nodeId, type NodeIdentity } from '../core/links/errors.ts'
+import { nodeId, type NodeIdentity } from '../runtime/links/errors.ts'
 import { NO_EVENTS } from '../runtime/net/socket.ts'
 import type { Accept, Carrier, CarrierEvents, ConnectionEvents, DiscoveredNodes } from '../runtime/net/transport.ts'
 import type { CarrierStatus, Connection, Listener, ListenLimits } from '../runtime/net/transport.ts'

@@ -1,6 +1,6 @@
 // Votes on leaving a member out that begin before its leases have run out, as where whoever begins one does not know how
 // lately others have heard the member. Only there it shows what else keeps it from being declared down with a lease.
-import { MembershipConsensus } from '../../src/core/membership/consensus.ts'
+import { MembershipConsensus } from '../../src/runtime/membership/consensus.ts'
 import { breaks } from '../fixtures/breaking.ts'
 
 /** Until the test has ended: who has been silent for so long, ms, counts as gone. */

@@ -4,8 +4,8 @@
 // Invariant: what it does depends on its inputs alone. So a node's state is the row of inputs that it has had, and can
 // be made again from them; two nodes with the same row are the same.
 import type { Cell } from '../../src/core/turns/cell.ts'
-import type { NodeId } from '../../src/core/links/errors.ts'
-import type { TakeBack } from '../../src/core/links/outgoing.ts'
+import type { NodeId } from '../../src/runtime/links/errors.ts'
+import type { TakeBack } from '../../src/runtime/links/outgoing.ts'
 import { RELEASE } from '../../src/core/peers/release.ts'
 import { defaultLimits } from '../../src/core/platform.ts'
 import type { HubLink } from '../../src/runtime/hub/hub.ts'

@@ -8,7 +8,7 @@ import type { Link } from '../../src/runtime/net/link.ts'
 import { Links } from '../../src/runtime/net/links.ts'
 import { UnixTransport } from '../../src/runtime/net/unix.ts'
 import type { ConnectionEnd } from '../../src/runtime/net/transport.ts'
-import type { LinkFailed } from '../../src/core/links/errors.ts'
+import type { LinkFailed } from '../../src/runtime/links/errors.ts'
 
 export interface Target {
   readonly cluster: string

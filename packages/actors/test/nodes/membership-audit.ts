@@ -1,9 +1,9 @@
 // The rules that membership keeps, whatever happens, looked at after each step of each node; and what must be so when
 // the faults have ended. What is wrong is thrown as an error that says when, and who.
 import { expect } from 'vitest'
-import type { MembershipEffect } from '../../src/core/membership/events.ts'
-import { isQuorum, type NodeId } from '../../src/core/membership/membership-view.ts'
-import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
+import type { MembershipEffect } from '../../src/runtime/membership/events.ts'
+import { isQuorum, type NodeId } from '../../src/runtime/membership/membership-view.ts'
+import { MEMBERSHIP_TIMES } from '../../src/runtime/membership/times.ts'
 import type { SimNode, World } from './membership-world.ts'
 
 export class Audit {

@@ -1,7 +1,7 @@
 // Nodes with `hosts: false` in the simulated membership: they never vote or found, so their loss costs no quorum.
 import { expect, test } from 'vitest'
-import type { MembershipSettings } from '../../src/core/membership/events.ts'
-import { Membership } from '../../src/core/membership/membership.ts'
+import type { MembershipSettings } from '../../src/runtime/membership/events.ts'
+import { Membership } from '../../src/runtime/membership/membership.ts'
 import { expectAgreement } from './membership-audit.ts'
 import { mayVote, ONLY_CALLS, outcomeOf, started } from './membership-faults.ts'
 import { CURRENT } from './membership-world.ts'

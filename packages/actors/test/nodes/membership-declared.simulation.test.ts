@@ -2,8 +2,8 @@
 //
 // SEEDS in the environment is five times the number of seeds of each search, FIRST_SEED the first seed.
 import { expect, test } from 'vitest'
-import { Declarations } from '../../src/core/membership/declarations.ts'
-import { Membership } from '../../src/core/membership/membership.ts'
+import { Declarations } from '../../src/runtime/membership/declarations.ts'
+import { Membership } from '../../src/runtime/membership/membership.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { breaks } from '../fixtures/breaking.ts'
 import { Audit, expectAgreement } from './membership-audit.ts'

@@ -2,9 +2,9 @@
 //
 // SEEDS in the environment is the number of seeds of the random search, FIRST_SEED the first one.
 import { describe, expect, test } from 'vitest'
-import { MembershipConsensus } from '../../src/core/membership/consensus.ts'
-import { nameOf } from '../../src/core/membership/membership-view.ts'
-import type { VoteRecord } from '../../src/core/membership/vote-records.ts'
+import { MembershipConsensus } from '../../src/runtime/membership/consensus.ts'
+import { nameOf } from '../../src/runtime/membership/membership-view.ts'
+import type { VoteRecord } from '../../src/runtime/membership/vote-records.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { breaks } from '../fixtures/breaking.ts'
 import { Audit, expectAgreement } from './membership-audit.ts'

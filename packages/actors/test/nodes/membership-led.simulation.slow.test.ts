@@ -1,7 +1,7 @@
 // Clusters of more than five nodes, of which five vote: what an idle node sends, who votes, and how a cluster is
 // updated node by node. Simulated; membership-rules.simulation.long.test.ts has the faults.
 import { expect, test } from 'vitest'
-import { nameOf } from '../../src/core/membership/membership-view.ts'
+import { nameOf } from '../../src/runtime/membership/membership-view.ts'
 import { earlierMembership, NO_HISTORY } from './earlier-membership.ts'
 import { alarms, expectAgreement } from './membership-audit.ts'
 import { type Course, started } from './membership-faults.ts'

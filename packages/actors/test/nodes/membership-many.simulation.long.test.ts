@@ -3,8 +3,8 @@
 // With 1,000 nodes it takes some 40 minutes and 4 GB, as each has each other one as a peer:
 //   COUNT=1000 NODE_OPTIONS=--max-old-space-size=8000 pnpm test:long membership-many
 import { expect, test } from 'vitest'
-import type { MembershipEffect } from '../../src/core/membership/events.ts'
-import { nameOf, type NodeId } from '../../src/core/membership/membership-view.ts'
+import type { MembershipEffect } from '../../src/runtime/membership/events.ts'
+import { nameOf, type NodeId } from '../../src/runtime/membership/membership-view.ts'
 import { started } from './membership-faults.ts'
 import type { SimNode, World } from './membership-world.ts'
 

@@ -2,7 +2,7 @@
 // not join in time is started again. All nodes join at one DNS name, and expect a majority.
 //
 // Invariant: nobody but the supervisor helps. So a cluster that does not become whole again is a fault.
-import { nameOf } from '../../src/core/membership/membership-view.ts'
+import { nameOf } from '../../src/runtime/membership/membership-view.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { Audit, describe } from './membership-audit.ts'
 import { FEW } from './membership-faults.ts'

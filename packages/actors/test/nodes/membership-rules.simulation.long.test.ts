@@ -3,11 +3,11 @@
 //
 // MEMBERSHIP_RUNS in the environment multiplies the seeds, MEMBERSHIP_SEED is the first.
 import { describe, expect, test } from 'vitest'
-import { MembershipConsensus } from '../../src/core/membership/consensus.ts'
-import type { PaxosRoundWire } from '../../src/core/membership/votes.ts'
-import { PeerLeases } from '../../src/core/membership/peer/leases.ts'
-import { Quorum } from '../../src/core/membership/quorum.ts'
-import { Votes } from '../../src/core/membership/votes.ts'
+import { MembershipConsensus } from '../../src/runtime/membership/consensus.ts'
+import type { PaxosRoundWire } from '../../src/runtime/membership/votes.ts'
+import { PeerLeases } from '../../src/runtime/membership/peer/leases.ts'
+import { Quorum } from '../../src/runtime/membership/quorum.ts'
+import { Votes } from '../../src/runtime/membership/votes.ts'
 import { breaks } from '../fixtures/breaking.ts'
 import { earlierMembership, NO_HISTORY } from './earlier-membership.ts'
 import { votesBeginAfter } from './early-votes.ts'

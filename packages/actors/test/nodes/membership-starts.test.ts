@@ -1,8 +1,8 @@
 // How a cluster begins, in the simulation: nodes that end just after another one has come, and come back themselves.
 import { expect, test } from 'vitest'
-import type { HeartbeatWire } from '../../src/core/membership/messages.ts'
-import { PeerLeases } from '../../src/core/membership/peer/leases.ts'
-import { nameOf } from '../../src/core/membership/membership-view.ts'
+import type { HeartbeatWire } from '../../src/runtime/membership/messages.ts'
+import { PeerLeases } from '../../src/runtime/membership/peer/leases.ts'
+import { nameOf } from '../../src/runtime/membership/membership-view.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { breaks } from '../fixtures/breaking.ts'
 import { Audit, expectAgreement } from './membership-audit.ts'

@@ -4,13 +4,13 @@
 // Messages are lost, doubled, late and out of order; connections close, and come up again where the network lets them.
 // A process that is killed leaves evidence, or not (a machine without power); one that pauses has its events when it
 // goes on.
-import type { MembershipEffect, MembershipEvent, MembershipSettings } from '../../src/core/membership/events.ts'
-import { forWire, membershipMessage } from '../../src/core/membership/messages.ts'
-import type { CheckIn } from '../../src/core/membership/node-table.ts'
-import { nameOf, type NodeId } from '../../src/core/membership/membership-view.ts'
-import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
-import { type VoteRecord, withRecord } from '../../src/core/membership/vote-records.ts'
-import { Membership } from '../../src/core/membership/membership.ts'
+import type { MembershipEffect, MembershipEvent, MembershipSettings } from '../../src/runtime/membership/events.ts'
+import { forWire, membershipMessage } from '../../src/runtime/membership/messages.ts'
+import type { CheckIn } from '../../src/runtime/membership/node-table.ts'
+import { nameOf, type NodeId } from '../../src/runtime/membership/membership-view.ts'
+import { MEMBERSHIP_TIMES } from '../../src/runtime/membership/times.ts'
+import { type VoteRecord, withRecord } from '../../src/runtime/membership/vote-records.ts'
+import { Membership } from '../../src/runtime/membership/membership.ts'
 import type { Random } from '../../src/testing/simulation/random.ts'
 import { Agenda } from './agenda.ts'
 

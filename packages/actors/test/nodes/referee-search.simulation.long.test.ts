@@ -2,8 +2,8 @@
 //
 // SEEDS in the environment is the number of seeds, FIRST_SEED the first one.
 import { expect, test } from 'vitest'
-import { Quorum } from '../../src/core/membership/quorum.ts'
-import { Referee } from '../../src/core/membership/referee.ts'
+import { Quorum } from '../../src/runtime/membership/quorum.ts'
+import { Referee } from '../../src/runtime/membership/referee.ts'
 import { breaks } from '../fixtures/breaking.ts'
 import type { SimNode } from './membership-world.ts'
 import { refereeFailure } from './referee-faults.ts'

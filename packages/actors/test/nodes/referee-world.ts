@@ -3,8 +3,8 @@
 // Beside the rules of membership-audit.ts within each cluster, one holds between them: once a cluster has had a quorum,
 // no earlier one has. The only exception is the stated one, of a newcomer that reaches the store while no member does.
 // Even then, the store takes the batches of one cluster only.
-import type { MembershipSettings } from '../../src/core/membership/events.ts'
-import { applyCheckIn, type CheckIn, EMPTY_TABLE, type NodeTable } from '../../src/core/membership/node-table.ts'
+import type { MembershipSettings } from '../../src/runtime/membership/events.ts'
+import { applyCheckIn, type CheckIn, EMPTY_TABLE, type NodeTable } from '../../src/runtime/membership/node-table.ts'
 import { applyBatch } from '../../src/store/batches.ts'
 import { MemoryTables } from '../../src/store/memory-tables.ts'
 import { Random } from '../../src/testing/simulation/random.ts'

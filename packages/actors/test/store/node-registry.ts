@@ -1,6 +1,6 @@
 // The contract of the table of nodes: each database must answer as the model does, which the simulation searches.
 import { expect, onTestFinished } from 'vitest'
-import { applyCheckIn, EMPTY_TABLE, type NodeTable } from '../../src/core/membership/node-table.ts'
+import { applyCheckIn, EMPTY_TABLE, type NodeTable } from '../../src/runtime/membership/node-table.ts'
 import type { StoreDescription } from '../../src/store/description.ts'
 import { openNodeRegistry, type StoredRow } from '../../src/store/sql/node-registry.ts'
 import { Random } from '../../src/testing/simulation/random.ts'

@@ -98,7 +98,7 @@ export interface NodeSettings {
   readonly hosts?: false
   /**
    * Identifies the last recovery of the cluster from one disk that this node's data includes, so that nodes with
-   * diverged data do not join each other (core/links/lineage.ts). Omitted if the node has no data.
+   * diverged data do not join each other (runtime/links/lineage.ts). Omitted if the node has no data.
    */
   readonly lineage?: number
   /**

@@ -6,7 +6,7 @@
 // Invariants:
 // - An id is removed only if no thread has needed it in three rounds, and no thread was lost during one of them.
 // - A removed id is freed in a later round at the earliest, when no thread can be reading its entry.
-import { incarnationOf } from '../../core/membership/membership-view.ts'
+import { incarnationOf } from '../membership/membership-view.ts'
 import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
 import type { RemoteThreads } from '../../core/remote-threads.ts'
 

@@ -1,6 +1,6 @@
 // When a node that began to join is given up.
 import { expect, test } from 'vitest'
-import type { MemberStatus } from '../../core/membership/events.ts'
+import type { MemberStatus } from '../membership/events.ts'
 import { ForgottenJoiners, type JoinerCheck } from './forgotten-joiners.ts'
 
 const joiner = { id: 'd~1', state: 'joining' } as MemberStatus

@@ -5,8 +5,8 @@
 //
 // Invariant: a node is given up only after this one has had a quorum for a while. Without one, it may be a member that
 // this node has not learned of yet.
-import type { MemberStatus } from '../../core/membership/events.ts'
-import { JOINER_TIMEOUT_MS } from '../../core/membership/membership.ts'
+import type { MemberStatus } from '../membership/events.ts'
+import { JOINER_TIMEOUT_MS } from '../membership/membership.ts'
 
 /** The time in which a node that has gained a quorum learns the members and joiners that the others know. */
 const CATCH_UP_MS = 5_000

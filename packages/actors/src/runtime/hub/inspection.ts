@@ -3,7 +3,7 @@
 //
 // Invariant: a question is not queued for a node without a connection, so no action takes effect long after its
 // timeout.
-import type { MemberState } from '../../core/membership/events.ts'
+import type { MemberState } from '../membership/events.ts'
 import { type Answer, answerOf, failure, OpenQuestions, type Question, valueOf } from '../inspection/endpoint.ts'
 import { type AgentQuestions, NodeAgent } from '../inspection/node-agent.ts'
 import type { Link } from '../net/link.ts'

@@ -13,8 +13,8 @@ import { readFileSync } from 'node:fs'
 import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
-import { nameOf } from '../../core/membership/membership-view.ts'
-import type { VoteRecord } from '../../core/membership/vote-records.ts'
+import { nameOf } from '../membership/membership-view.ts'
+import type { VoteRecord } from '../membership/vote-records.ts'
 import { renameWithRetry } from '../../disk/rename.ts'
 
 /** The file remembers at most this many other nodes for rejoining: those that came up most recently. */

@@ -1,6 +1,6 @@
 // A new thread starts its actors when the hub announces the registry, so the whole list of members must come first.
 import { expect, test } from 'vitest'
-import { nodeIdOf } from '../../core/membership/membership-view.ts'
+import { nodeIdOf } from '../membership/membership-view.ts'
 import type { NodeInfo } from '../../core/peers/node-settings.ts'
 import { nameOf, ThreadIds } from '../../core/peers/thread-ids.ts'
 import { RemoteThreads } from '../../core/remote-threads.ts'

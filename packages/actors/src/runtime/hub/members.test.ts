@@ -1,7 +1,7 @@
 // Where members are, so that those who vote are not all on one machine; and what becomes of a link that is not wanted.
 import { expect, test } from 'vitest'
-import type { MemberStatus } from '../../core/membership/events.ts'
-import { nodeIdOf } from '../../core/membership/membership-view.ts'
+import type { MemberStatus } from '../membership/events.ts'
+import { nodeIdOf } from '../membership/membership-view.ts'
 import { CutDetector } from './cut-detector.ts'
 import {
   type NodeMetadataWire,

@@ -1,27 +1,27 @@
-// Drives the membership protocol (core/membership/membership.ts) over this process's links, and reports the members to
+// Drives the membership protocol (runtime/membership) over this process's links, and reports the members to
 // its threads and to the application.
 //
 // Invariants:
 // - Every effect is executed, in order, and the outcome of every `connect` is reported back.
 // - Before the end of a node is reported, its link is closed and its undelivered frames are returned.
-import type { LinkRefusal } from '../../core/links/errors.ts'
-import type { LinkPeer } from '../../core/links/handshake.ts'
-import { Membership } from '../../core/membership/membership.ts'
+import type { LinkRefusal } from '../links/errors.ts'
+import type { LinkPeer } from '../links/handshake.ts'
+import { Membership } from '../membership/membership.ts'
 import type {
   MemberStatus,
   MembershipEffect,
   MembershipEvent,
   MembershipSettings,
   NotConnected,
-} from '../../core/membership/events.ts'
-import { hasEnded, type MemberRecordWire } from '../../core/membership/members.ts'
-import { forWire, membershipMessage } from '../../core/membership/messages.ts'
-import { type NodeId, nodeIdOf } from '../../core/membership/membership-view.ts'
-import type { VoteRecord } from '../../core/membership/vote-records.ts'
+} from '../membership/events.ts'
+import { hasEnded, type MemberRecordWire } from '../membership/members.ts'
+import { forWire, membershipMessage } from '../membership/messages.ts'
+import { type NodeId, nodeIdOf } from '../membership/membership-view.ts'
+import type { VoteRecord } from '../membership/vote-records.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import { RELEASE } from '../../core/peers/release.ts'
 import { AFTER_LAST_HANDOFF, type MemberNotification, type NodeInfo } from '../../core/peers/node-settings.ts'
-import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
+import { DECLARED_DOWN } from '../membership/declarations.ts'
 import { assertNever } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import type { Codec } from '../codec/codec.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { MemberStatus } from '../../core/membership/events.ts'
-import type { HeartbeatWire } from '../../core/membership/messages.ts'
+import type { MemberStatus } from '../membership/events.ts'
+import type { HeartbeatWire } from '../membership/messages.ts'
 import { Clock } from '../lanes/clock.ts'
 import { PeerClocks } from './peer-clocks.ts'
 

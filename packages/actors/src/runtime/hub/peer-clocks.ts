@@ -2,16 +2,10 @@
 //
 // Invariant: only a recent reading of a node that is in a cluster counts. So a node that joins outvotes nobody before
 // it has taken over the cluster's time.
-import {
-  ClockVote,
-  describeDispute,
-  isSameTime,
-  MAX_READING_AGE_MS,
-  type NodeClock,
-} from '../../core/membership/clock-vote.ts'
-import type { MemberStatus } from '../../core/membership/events.ts'
-import { hasEnded } from '../../core/membership/members.ts'
-import type { HeartbeatWire } from '../../core/membership/messages.ts'
+import { ClockVote, describeDispute, isSameTime, MAX_READING_AGE_MS, type NodeClock } from '../membership/clock-vote.ts'
+import type { MemberStatus } from '../membership/events.ts'
+import { hasEnded } from '../membership/members.ts'
+import type { HeartbeatWire } from '../membership/messages.ts'
 import type { Clock } from '../lanes/clock.ts'
 
 /** A reading is dropped after this time. In a large cluster, most pairs of nodes exchange no regular heartbeats. */

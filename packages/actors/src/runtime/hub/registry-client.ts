@@ -2,8 +2,8 @@
 //
 // Invariant: the calls go straight to the store's thread, so neither users' code nor a disk can block the hub.
 import { setTimeout } from 'node:timers/promises'
-import type { MembershipEvent } from '../../core/membership/events.ts'
-import type { CheckIn } from '../../core/membership/node-table.ts'
+import type { MembershipEvent } from '../membership/events.ts'
+import type { CheckIn } from '../membership/node-table.ts'
 import type { AutoSettings } from '../../core/peers/node-settings.ts'
 import { reasonOf, StoreUnavailable } from '../../store/errors.ts'
 import type { NodeRegistry } from '../../store/sql/node-registry.ts'

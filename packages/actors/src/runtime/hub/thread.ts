@@ -6,7 +6,7 @@
 import { Worker } from 'node:worker_threads'
 import { allDefined } from '../../core/behaviors/definition.ts'
 import { NodeRefused } from '../../core/errors.ts'
-import { isOutdated } from '../../core/links/lineage.ts'
+import { isOutdated } from '../links/lineage.ts'
 import type { CertificateSource, HubNotification, HubCommand } from '../../core/peers/node-settings.ts'
 import { Renewal } from './certificates.ts'
 import type { HubTask } from './hub-worker.ts'

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import type { VoteRecord } from '../../core/membership/vote-records.ts'
+import type { VoteRecord } from '../membership/vote-records.ts'
 import { VoteFile } from './vote-file.ts'
 
 const roster = { cluster: 'a~1', number: 2, members: ['a~1', 'b~1'], voters: ['b~1'], by: 'a~1' }

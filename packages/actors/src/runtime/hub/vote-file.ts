@@ -1,4 +1,4 @@
-// This node's vote records (core/membership/vote-records.ts) in its `dataDir`.
+// This node's vote records (runtime/membership/vote-records.ts) in its `dataDir`.
 //
 //     votes-NAME.json   { "format": 1, "file": "INODE BIRTHTIME", "records": [{ "id", "roster", "accepted" }] }
 //     votes-NAME.id     the file's identity after it was written, if that differs from the one inside it
@@ -11,9 +11,9 @@ import { open, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/errors.ts'
-import { voteRecords, wireRecord } from '../../core/membership/messages.ts'
-import { nameOf, type NodeId } from '../../core/membership/membership-view.ts'
-import { type VoteRecord, withRecord } from '../../core/membership/vote-records.ts'
+import { voteRecords, wireRecord } from '../membership/messages.ts'
+import { nameOf, type NodeId } from '../membership/membership-view.ts'
+import { type VoteRecord, withRecord } from '../membership/vote-records.ts'
 import { tryLock } from '../../disk/lock.ts'
 import { makeDirectory } from '../../disk/node-disk.ts'
 import { renameWithRetry } from '../../disk/rename.ts'

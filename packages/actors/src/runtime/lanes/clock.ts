@@ -12,7 +12,7 @@
 
 import { uptime } from 'node:os'
 import { performance } from 'node:perf_hooks'
-import { isSameTime } from '../../core/membership/clock-vote.ts'
+import { isSameTime } from '../membership/clock-vote.ts'
 import { machineTime } from '../time/real-time.ts'
 import { outerDate } from '../time/outer-date.ts'
 

@@ -6,12 +6,12 @@
 //   peer.
 // - Received data is acknowledged within ACK_DELAY_MS, or with the next heartbeat if that comes first.
 import { messageOf } from '../../core/errors.ts'
-import { LinkFailed, nodeId, type NodeId } from '../../core/links/errors.ts'
-import { MAX_PAYLOAD_BYTES } from '../../core/links/segment.ts'
-import type { LinkPeer } from '../../core/links/handshake.ts'
-import type { LinkChoice } from '../../core/links/choice.ts'
-import type { TakeBack, TakeRecord } from '../../core/links/outgoing.ts'
-import { LinkSession, type SessionLimits } from '../../core/links/session.ts'
+import { LinkFailed, nodeId, type NodeId } from '../links/errors.ts'
+import { MAX_PAYLOAD_BYTES } from '../links/segment.ts'
+import type { LinkPeer } from '../links/handshake.ts'
+import type { LinkChoice } from '../links/choice.ts'
+import type { TakeBack, TakeRecord } from '../links/outgoing.ts'
+import { LinkSession, type SessionLimits } from '../links/session.ts'
 import type { PendingConnection } from './pending-connection.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from './transport.ts'
 

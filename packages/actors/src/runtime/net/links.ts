@@ -1,17 +1,17 @@
 // All links of a node: listens, dials, runs handshakes, and keeps one link for each incarnation of each peer.
 //
 // Invariants:
-// - Two nodes use one connection. The node with the lower id picks it by sending GO (core/links/choice.ts), whichever
+// - Two nodes use one connection. The node with the lower id picks it by sending GO (../links/choice.ts), whichever
 //   node dialed. The previous connection is destroyed first, so its count of received segments is final.
 // - An incarnation that was given up never gets a link again, and its handshake is refused with that reason.
 // - Unauthenticated connections are limited in number and lifetime.
 // - This class never redials. Its owner decides when to.
 import { InvalidCall } from '../../core/errors.ts'
-import { LinkChoice } from '../../core/links/choice.ts'
-import { LinkFailed, nodeId, type LinkRefusal, type NodeId, type NodeIdentity } from '../../core/links/errors.ts'
-import type { LinkPeer, HandshakeCrypto } from '../../core/links/handshake.ts'
-import type { Confirm, Go, LinkState } from '../../core/links/handshake-messages.ts'
-import { SESSION_LIMITS, type SessionLimits } from '../../core/links/session.ts'
+import { LinkChoice } from '../links/choice.ts'
+import { LinkFailed, nodeId, type LinkRefusal, type NodeId, type NodeIdentity } from '../links/errors.ts'
+import type { LinkPeer, HandshakeCrypto } from '../links/handshake.ts'
+import type { Confirm, Go, LinkState } from '../links/handshake-messages.ts'
+import { SESSION_LIMITS, type SessionLimits } from '../links/session.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
 import { PendingConnection, type HandshakeFailure, type PendingConnectionOwner } from './pending-connection.ts'
 import { createSeal } from './seal.ts'
@@ -35,7 +35,7 @@ export interface LinksOptions {
    * socket's user.
    */
   readonly secret?: string | Uint8Array | undefined
-  /** Returns the id of this node's cluster history, which peers compare in the handshake (core/links/lineage.ts). */
+  /** Returns the id of this node's cluster history, which peers compare in the handshake (runtime/links/lineage.ts). */
   readonly lineage?: (() => number) | undefined
   readonly limits?: Partial<SessionLimits & ListenLimits> | undefined
   /** Schedules `action` in `ms`, and returns a function that cancels it. The default is an unref'd `setTimeout`. */

@@ -5,10 +5,10 @@
 // - It buffers at most one 256-byte message from the peer.
 // - It ends by adoption, refusal or timeout, and notifies its owner once.
 // - Bytes after the last handshake message go to the link that has adopted the connection.
-import { LinkFailed, type LinkRefusal, type NodeIdentity, type RefusalReason } from '../../core/links/errors.ts'
-import { Handshake, type HandshakeDeps, type HandshakeStep, type LinkPeer } from '../../core/links/handshake.ts'
-import { decodeMessage, encodeMessage, MESSAGE_BYTES } from '../../core/links/handshake-messages.ts'
-import type { Confirm, Go, LinkState } from '../../core/links/handshake-messages.ts'
+import { LinkFailed, type LinkRefusal, type NodeIdentity, type RefusalReason } from '../links/errors.ts'
+import { Handshake, type HandshakeDeps, type HandshakeStep, type LinkPeer } from '../links/handshake.ts'
+import { decodeMessage, encodeMessage, MESSAGE_BYTES } from '../links/handshake-messages.ts'
+import type { Confirm, Go, LinkState } from '../links/handshake-messages.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from './transport.ts'
 
 /**

@@ -4,7 +4,7 @@
 // - New connections use the current key, and open ones continue.
 // - Unauthenticated sockets are limited in number and lifetime.
 import { randomBytes } from 'node:crypto'
-import type { Credentials } from '../../core/links/handshake.ts'
+import type { Credentials } from '../links/handshake.ts'
 import { connectWithKey, serverWithKey } from './shared-key.ts'
 import { NO_EVENTS, SocketConnection } from './socket.ts'
 import { limitUnauthenticated, listenAt, parseAddress } from './tcp.ts'

@@ -1,8 +1,8 @@
 // The cryptography of a link's handshake: HMAC-SHA256 with a shared secret, nonces, and constant-time comparison.
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { InvalidCall } from '../../core/errors.ts'
-import type { HandshakeCrypto } from '../../core/links/handshake.ts'
-import { NONCE_BYTES } from '../../core/links/handshake-messages.ts'
+import type { HandshakeCrypto } from '../links/handshake.ts'
+import { NONCE_BYTES } from '../links/handshake-messages.ts'
 
 const MIN_SECRET_BYTES = 16
 

@@ -6,7 +6,7 @@
 // - After `finish`, the socket keeps reading until the peer closes too, because closing while the peer writes would
 //   discard the peer's unread data. After FINISH_TIMEOUT_MS it is destroyed anyway.
 import type { ListenOptions, Server, Socket } from 'node:net'
-import type { Credentials } from '../../core/links/handshake.ts'
+import type { Credentials } from '../links/handshake.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from './transport.ts'
 
 /** A socket's high-water mark in bytes. It holds several blocks, so that a single write does not fill it. */

@@ -9,7 +9,7 @@ import { isIP, connect, createServer, type AddressInfo, type Server, type Socket
 import * as tls from 'node:tls'
 import { InvalidCall } from '../../core/errors.ts'
 import type { Certificates } from '../../core/peers/node-settings.ts'
-import type { Credentials } from '../../core/links/handshake.ts'
+import type { Credentials } from '../links/handshake.ts'
 import type { Accept, Connection, ConnectionEvents, Listener, ListenLimits, Refuse, Transport } from './transport.ts'
 import { NO_EVENTS, SOCKET_BUFFER_BYTES, SocketConnection, startListening } from './socket.ts'
 import { whyEnded, whyNotTaken } from './tcp-faults.ts'

@@ -6,9 +6,9 @@
 // - Incoming bytes are delivered once, in order.
 // - `ended` is the last event, and comes once, after all received bytes. It never comes after `destroy`.
 // - No event is emitted from within a call to the connection.
-import type { NodeIdentity } from '../../core/links/errors.ts'
-import type { Credentials } from '../../core/links/handshake.ts'
-import type { Sink } from '../../core/links/outgoing.ts'
+import type { NodeIdentity } from '../links/errors.ts'
+import type { Credentials } from '../links/handshake.ts'
+import type { Sink } from '../links/outgoing.ts'
 
 /**
  * Why a connection ended.

@@ -1,6 +1,6 @@
 // Creates the service of a real store, on the real clock. Its timers do not keep the process alive.
 import { clearTimeout, setTimeout } from 'node:timers'
-import { ClockVote, MAX_READING_AGE_MS } from '../../core/membership/clock-vote.ts'
+import { ClockVote, MAX_READING_AGE_MS } from '../membership/clock-vote.ts'
 import type { StoreDescription } from '../../store/description.ts'
 import type { StoreClock } from '../../store/health.ts'
 import type { ProcessIdentity } from '../../store/process-tables.ts'

@@ -1,11 +1,11 @@
-// A node's access to the table of nodes (core/membership/node-table.ts), in PostgreSQL or SQLite.
+// A node's access to the table of nodes (runtime/membership/node-table.ts), in PostgreSQL or SQLite.
 //
 // Invariants:
 // - It has a connection of its own, so no batch or report delays a check-in.
 // - Each successful claim makes a new key for the links.
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { applyCheckIn, type CheckIn, type NodeRow, type NodeTable } from '../../core/membership/node-table.ts'
+import { applyCheckIn, type CheckIn, type NodeRow, type NodeTable } from '../../runtime/membership/node-table.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
 import { StoreUnusable } from '../errors.ts'
 import { Pool, type QueryOptions } from './postgres/pool.ts'

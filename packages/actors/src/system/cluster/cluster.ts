@@ -6,9 +6,9 @@
 // - An expelled node emits `expelled` and closes, because the other nodes have continued without it.
 import type { ClusterThread } from '../../core/cluster/thread.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
-import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
-import type { MemberState } from '../../core/membership/events.ts'
-import { REFEREE_TIMES } from '../../core/membership/times.ts'
+import { DECLARED_DOWN } from '../../runtime/membership/declarations.ts'
+import type { MemberState } from '../../runtime/membership/events.ts'
+import { REFEREE_TIMES } from '../../runtime/membership/times.ts'
 import { SystemClosed, TroupeError } from '../../core/errors.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import type { HubNotification, HubCommand, Unconfirmed } from '../../core/peers/node-settings.ts'

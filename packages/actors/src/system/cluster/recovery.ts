@@ -6,13 +6,13 @@
 // - An id is used once per folder, and only by the node that the option names. So the option may stay in a shared
 //   configuration.
 // - After a crash the next start continues the recovery, with or without the option.
-// - Disks of the old cluster are refused by their lineage (core/links/lineage.ts).
+// - Disks of the old cluster are refused by their lineage (runtime/links/lineage.ts).
 import { randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { checkOptions } from '../../client/check-options.ts'
 import { InvalidCall } from '../../core/errors.ts'
-import { BLANK, NEVER_RECOVERED } from '../../core/links/lineage.ts'
+import { BLANK, NEVER_RECOVERED } from '../../runtime/links/lineage.ts'
 import { isNodeName, type NodeSettings } from '../../core/peers/node-settings.ts'
 import { dataPath } from '../../disk/data-path.ts'
 import { tryLock } from '../../disk/lock.ts'

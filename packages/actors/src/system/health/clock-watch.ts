@@ -2,7 +2,7 @@
 //
 // Invariant: a wrong clock is logged once, and again only after it has been right.
 import { clearInterval, setInterval } from 'node:timers'
-import { describeDispute, describeSkew, isSameTime } from '../../core/membership/clock-vote.ts'
+import { describeDispute, describeSkew, isSameTime } from '../../runtime/membership/clock-vote.ts'
 import type { Clock } from '../../runtime/lanes/clock.ts'
 import { machineTime } from '../../runtime/time/real-time.ts'
 

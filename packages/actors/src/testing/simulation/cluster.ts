@@ -7,7 +7,7 @@
 // - An expelled node runs on for a while, learns of it, closes, and ends. A leaving node acts like a real one.
 // - A joining node knows all members at once, and its hub knows the recently ended nodes. The others learn of it later.
 import { type RejoinedNode, runLastHandoffs } from '../../core/cluster/last-handoff.ts'
-import { MIN_REMEMBERED_MEMBERS } from '../../core/membership/members.ts'
+import { MIN_REMEMBERED_MEMBERS } from '../../runtime/membership/members.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import type { SystemScope } from '../../core/context/scope.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'

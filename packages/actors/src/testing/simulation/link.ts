@@ -6,9 +6,9 @@
 // - While a direction is cut, it delivers neither records nor acknowledgements. They arrive after it is mended.
 // - A side that has abandoned its peer accepts nothing more from it.
 import type { HubLink } from '../../runtime/hub/hub.ts'
-import type { NodeId } from '../../core/links/errors.ts'
+import type { NodeId } from '../../runtime/links/errors.ts'
 import { RELEASE } from '../../core/peers/release.ts'
-import type { TakeBack } from '../../core/links/outgoing.ts'
+import type { TakeBack } from '../../runtime/links/outgoing.ts'
 import type { Stepper } from './scheduler.ts'
 import type { SimHub } from './hub.ts'
 

@@ -1,4 +1,4 @@
-// The part of format 2 that holds the table of nodes in PostgreSQL (core/membership/node-table.ts).
+// The part of format 2 that holds the table of nodes in PostgreSQL (runtime/membership/node-table.ts).
 //
 // Invariants:
 // - This is a stored format, so it never changes once it is released.

@@ -1,4 +1,4 @@
-// The part of format 2 that holds the table of nodes in SQLite (core/membership/node-table.ts).
+// The part of format 2 that holds the table of nodes in SQLite (runtime/membership/node-table.ts).
 //
 // Invariant: this is a stored format, so it never changes once it is released.
 

@@ -10,7 +10,7 @@
 // - Acknowledgements are not sent with every record, because two buffers cost a socket far more than one.
 import { LinkIncoming, type IncomingEvents } from './incoming.ts'
 import { LinkOutgoing, type Sink, type TakeBack } from './outgoing.ts'
-import { MAX_REMOTE_FRAME_BYTES } from '../platform.ts'
+import { MAX_REMOTE_FRAME_BYTES } from '../../core/platform.ts'
 import { ACK, BEAT, copyBytes, headWord, HEADER_BYTES, MAX_PAYLOAD_BYTES, segmentSize } from './segment.ts'
 
 export interface SessionLimits {

@@ -2,7 +2,7 @@
 //
 // A refusal is sent to the peer as its index in REFUSALS, so that list is append-only. A peer's mistake always becomes
 // one of these errors and closes its connection. It never reaches the process as an exception.
-import { TroupeError } from '../errors.ts'
+import { TroupeError } from '../../core/errors.ts'
 
 /** Identifies one incarnation of a node: `name~incarnation`, with the incarnation in base 36. */
 export type NodeId = string & { readonly '~node': true }

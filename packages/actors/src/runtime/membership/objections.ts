@@ -2,7 +2,7 @@
 // this cluster. Operators of the refused node read these messages, so each says what to do.
 //
 // Invariant: a name belongs to one living incarnation, and the first one keeps it.
-import { isNodeName } from '../peers/node-settings.ts'
+import { isNodeName } from '../../core/peers/node-settings.ts'
 import { hasEnded, type Members } from './members.ts'
 import type { HeartbeatWire } from './messages.ts'
 import { compareIds, nameOf, type NodeId, outweighs, type MembershipView } from './membership-view.ts'

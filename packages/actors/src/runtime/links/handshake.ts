@@ -10,7 +10,7 @@
 import { LinkFailed, nodeId, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
 import { decodeMessage, encodeMessage, MAC, MESSAGE_BYTES } from './handshake-messages.ts'
 import type { Hello, HandshakeMessage, Proof, LinkState } from './handshake-messages.ts'
-import { nextVersionFor, RELEASE, type Release } from '../peers/release.ts'
+import { nextVersionFor, RELEASE, type Release } from '../../core/peers/release.ts'
 
 /** The cryptography that a handshake needs: nonces, the MAC and a safe comparison. */
 export interface HandshakeCrypto {

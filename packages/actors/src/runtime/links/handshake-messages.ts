@@ -6,7 +6,7 @@
 //     GO       16 generation (8) | 24 received (8)            CONFIRM  16 stamp (8) | 24 received (8)
 //     REFUSE   16 reason (4) | 20 length of the text (4) | 32 mac (32) | 64 text (192)
 // Words are in the machine's byte order, so a peer with the other order reads another version. Unused bytes must be zero.
-import { isNodeName } from '../peers/node-settings.ts'
+import { isNodeName } from '../../core/peers/node-settings.ts'
 import { LinkFailed, REFUSALS, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
 
 export const MESSAGE_BYTES = 256

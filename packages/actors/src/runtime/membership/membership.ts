@@ -26,7 +26,7 @@ import { Stranding } from './stranding.ts'
 import { MEMBERSHIP_TIMES, type MembershipTimes } from './times.ts'
 import { MemberReporter } from './member-reporter.ts'
 import type { VoteRecord } from './vote-records.ts'
-import { assertNever } from '../platform.ts'
+import { assertNever } from '../../core/platform.ts'
 
 const MAX_MEMBERS = 1_024
 /** A joiner that has been silent for this long is forgotten. */

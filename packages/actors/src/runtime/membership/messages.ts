@@ -5,7 +5,7 @@
 // - A message that passes `membershipMessage` is well-formed, within the size limits, and has only valid node ids. The
 //   protocol judges whether it is true.
 // - On the wire, a view lists all members as `voters`, and the real voters as `few` if they differ (`forWire`).
-import { TroupeError } from '../errors.ts'
+import { TroupeError } from '../../core/errors.ts'
 import type { MemberRecordWire } from './members.ts'
 import { isLed, type NodeId, type MembershipView } from './membership-view.ts'
 import { MAX_RECORDS, type VoteRecord } from './vote-records.ts'

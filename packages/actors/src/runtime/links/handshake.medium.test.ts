@@ -3,7 +3,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../testing/simulation/random.ts'
-import { isNodeName } from '../peers/node-settings.ts'
+import { isNodeName } from '../../core/peers/node-settings.ts'
 import { REFUSALS } from './errors.ts'
 import { Handshake, type HandshakeDeps, type HandshakeStep, type HandshakeCrypto } from './handshake.ts'
 import {
