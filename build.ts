@@ -198,7 +198,7 @@ async function build(folder: string): Promise<void> {
   const dir = join(folder, `dist-${process.pid}`)
   // for the callers that have to require them: see create-system.ts
   const begins = globSync(
-    'src/{system/{launch,open-system,storage/backup,cluster/node-code,cluster/maintenance},core/upgrade/rollout,inspect/probe/probe}.ts',
+    'src/{system/{launch,open-system,storage/backup,cluster/node-code,cluster/maintenance},core/upgrade/rollout,core/thread/balance-part,inspect/probe/probe}.ts',
     {
       cwd: folder,
     },

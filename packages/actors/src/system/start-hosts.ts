@@ -1,5 +1,4 @@
 // Starts the worker threads of a system, and reports their losses, replacements and blocked turns.
-import { startBalancing } from '../core/balance/rounds.ts'
 import type { TurnThread } from '../core/turns/thread.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
 import { inMessage } from '../core/actors/display-names.ts'
@@ -8,23 +7,26 @@ import type { HostThreads } from '../runtime/threads/host-threads.ts'
 import type { BlockedReport } from '../runtime/lanes/heartbeat.ts'
 import { SharedMemory } from '../runtime/lanes/shared-memory.ts'
 import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
+import type { BalanceCode } from './load-balance-part.ts'
 import type { MainThread } from './main-thread.ts'
 
 /** What launch.ts has prepared for a system with host threads. */
 export interface Hosts extends Required<Pick<ThreadPoolOptions, 'url' | 'workers' | 'early'>> {
   readonly HostThreads: typeof HostThreads
+  /** open-system.ts adds it if the system has the option `balance`. */
+  readonly balance?: BalanceCode
 }
 
 /**
  * Starts the host threads. It runs before this thread's core and platform exist, so only its callbacks may use them.
  */
-export function startHosts(main: MainThread, { HostThreads, url, workers, early }: Hosts): HostThreads {
+export function startHosts(main: MainThread, { HostThreads, url, workers, early, balance }: Hosts): HostThreads {
   const { settings, shared: parts } = main
-  const { threads: count, limits, resourceLimits, rules, tracing } = settings
+  const { threads: count, limits, resourceLimits, rules, tracing, exitListeners } = settings
   const quarantine = new Quarantine()
   return new HostThreads({
     memory: new SharedMemory(parts.memory!),
-    task: { parts, limits, coreFrom: tracing?.module, exitListeners: settings.exitListeners },
+    task: { parts, limits, coreFrom: tracing?.module, exitListeners, balances: balance !== undefined },
     quarantined: () => quarantine.all,
     pool: {
       url,
@@ -55,12 +57,14 @@ export function startHosts(main: MainThread, { HostThreads, url, workers, early 
   })
 }
 /** Subscribes the core to the loss and replacement of host threads, and starts balancing if that is enabled. */
-export function watchHosts({ core, platform, settings }: MainThread, hosts: HostThreads): void {
+export function watchHosts({ core, platform, settings }: MainThread, hosts: HostThreads, balance?: BalanceCode): void {
   platform.onGone = (thread, inOrder) => core.lostThread(thread, hosts.reasonOf(thread), inOrder)
   platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
   platform.onChange = () => hosts.handleTableChange()
   platform.onWork = () => hosts.watch()
-  if (settings.balance !== undefined) startBalancing(core, settings.balance)
+  if (balance === undefined) return
+  core.install(balance.balancePart)
+  balance.startBalancing(core, settings.balance!)
 }
 
 /** Makes the error for a thread that was terminated because it was blocked. */

@@ -17,6 +17,7 @@ import { exceptionReporter, reportUnhandledRejection } from '../core/supervision
 import { ProbePort, RECORDED_EVENT } from './health/probe-port.ts'
 import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './cluster/load-node-code.ts'
+import { loadBalancePart } from './load-balance-part.ts'
 import { restoreCacheSetting, saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
 import { redirectOutput } from '../runtime/offload/thread-output.ts'
 import { trackActorCode } from './actor-code.ts'
@@ -30,6 +31,7 @@ export async function host({
   parts,
   limits,
   coreFrom,
+  balances,
   wakePort,
   store,
   output,
@@ -44,10 +46,12 @@ export async function host({
   const emit = (event: string, data: unknown): void =>
     core.calls.send(0, 'emit', port.record(event, data) ? [RECORDED_EVENT, [event, data]] : [event, data])
   const nodeCode = parts.node && (await loadNodeCode(parts.node.reach))
+  const balance = balances === true ? await loadBalancePart() : undefined
   trackActorCode(() => core)
   const platform = new NodePlatform(parts, thread, emit, nodeCode)
   platform.store = store && new PortConnection(store)
   const core = makeCore(platform, limits)
+  if (balance !== undefined) core.install(balance.balancePart)
   const port = new ProbePort(parts, core)
   process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
   saveCompileCacheSoon()

@@ -95,6 +95,16 @@ describe('the code of a plain start', () => {
     expect(kB('import') + kB('system')).toBeLessThan(1_930)
   })
 
+  test.each([
+    ['off', 'no', 0],
+    ['on', 'each', 3],
+  ])('with balance %s, %s thread loads the code of the balancer', async (balance, _, files) => {
+    const body = 'for (const on of [1, 2]) await (await system.spawn(counter, undefined, { on: thread(on) })).ask.add()'
+    const { matching } = await loadsOf(`threads: 2, balance: '${balance}'`, body)
+    const counts = ['import', 'system', 'worker'].map(by => matching(by, /balance\/(eager|rounds|sampling)\.ts/).length)
+    expect(counts).toEqual([0, files, 2 * files])
+  })
+
   test('a given number of threads starts before the main thread loads the core', async () => {
     const { files } = await loadsOf('threads: 2', '')
     expect(files.find(({ by, sources }) => by === 'system' && sources.some(one => CORE.test(one)))?.workers).toBe(2)

@@ -40,6 +40,8 @@ export type CallSchema =
 
 /** The services of the receiving thread that the handlers of internal RPCs between threads may use. */
 export interface CalledThread extends WholeThread {
+  /** The handlers of the control calls that the installed parts have supplied. */
+  readonly partCalls: Part['calls']
   /** This thread's client of the store of persistent actors (store/client.ts), once an actor has needed it. */
   readonly storeClient: { close(ms: number): Promise<number> } | undefined
   /** The indexes of the persistent groups that were spawned on this thread (persistent/indexes/group-index.ts). */
@@ -57,6 +59,15 @@ export interface CoreCall extends SystemCall<CalledThread> {
   readonly schema: CallSchema | undefined
 }
 type Run<Args> = (core: CalledThread, args: Args, from: number) => unknown
+
+type PartCall = 'sample' | 'balance'
+/** An optional part of the core. All threads of a system that uses it call `Core.install` before they read a frame. */
+export interface Part {
+  readonly calls: Partial<Record<PartCall, Run<never>>>
+}
+/** Defines a call between the threads of this node whose handler an optional part supplies. */
+export const ofPart = (name: PartCall): CoreCall =>
+  byNode((core, args: never, from) => core.partCalls[name]!(core, args, from))
 
 /** Defines a call that any thread of any node may make. Only the first `least` arguments are required. */
 export function byAll<Args>(items: readonly CallSchema[], run: Run<Args>, least = items.length): CoreCall {

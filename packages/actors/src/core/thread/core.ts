@@ -12,7 +12,7 @@ import { Behaviors, Upgrades } from '../behaviors/registry.ts'
 import { expectRefusals } from '../values/declared-refusals.ts'
 import { ActorCalls } from './actor-calls.ts'
 import type { WholeThread } from './thread.ts'
-import type { CalledThread } from './call-schemas.ts'
+import type { CalledThread, Part } from './call-schemas.ts'
 import { Channels } from '../channels/channels.ts'
 import { Context } from '../context/context.ts'
 import { Checkpoints } from '../failover/checkpoints.ts'
@@ -96,6 +96,7 @@ export class Core extends Messaging implements WholeThread {
   readonly inbound = new Inbound(this)
   readonly outbound = new Outbound(this)
   readonly calls = new ActorCalls(this)
+  readonly partCalls: Part['calls'] = {}
   readonly threadIds: ThreadIds
   readonly peers: Peers
   readonly nodes = new Nodes(this)
@@ -163,6 +164,10 @@ export class Core extends Messaging implements WholeThread {
     this.suspects = new Suspects(this)
     this.routes = this.makeRoutes()
     this.handoffs = this.makeHandoffs()
+  }
+  /** Adds an optional part. Call it before the platform delivers the first frame, which may be one of the part's calls. */
+  install(part: Part): void {
+    Object.assign(this.partCalls, part.calls)
   }
   /** Creates the routing table. Tests override this and `makeHandoffs` to inject faults. */
   protected makeRoutes(): Routes {

@@ -56,6 +56,8 @@ export interface HostTask {
   readonly exitListeners?: ExitListeners | undefined
   /** The module that creates the thread's core (its actor runtime). Undefined selects the default. */
   readonly coreFrom?: string | undefined
+  /** True if the system has the option `balance`, so the thread must load that code. */
+  readonly balances?: boolean
   /** The port through which this thread and the main thread wake each other. The pool sets it. */
   readonly wakePort?: MessagePort
   /** Where the thread prints. The pool sets it. */

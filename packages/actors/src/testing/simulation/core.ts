@@ -15,6 +15,7 @@ import { Channels } from '../../core/channels/channels.ts'
 import type { HeldValue } from '../../core/channels/value.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Context } from '../../core/context/context.ts'
+import { balancePart } from '../../core/thread/balance-part.ts'
 import { Core } from '../../core/thread/core.ts'
 import { GoContext } from '../../core/context/go-context.ts'
 import { Names } from '../../core/cluster/names.ts'
@@ -39,6 +40,7 @@ export class SimCore extends Core {
     this.names = new SimNames(this)
     this.spawning = new SimSpawning(this, thread)
     this.channels = new SimChannels(this)
+    this.install(balancePart)
   }
   override emit(event: string, data: unknown): void {
     this.#thread.world.scheduler.story.event(this.#thread, event, data)

@@ -1,0 +1,10 @@
+// Loads the code that balances actors across threads. A system without the option `balance` never reads that code.
+import { createRequire } from 'node:module'
+import { InvalidCall } from '../core/errors.ts'
+
+export type BalanceCode = typeof import('../core/thread/balance-part.ts')
+
+export async function loadBalancePart(): Promise<BalanceCode> {
+  const code = await import('../core/thread/balance-part.ts')
+  return code.InvalidCall === InvalidCall ? code : createRequire(import.meta.url)('./start-balance-part.js')
+}
