@@ -75,7 +75,9 @@ test('a client whose group has lost its majority is told where to read on', asyn
       const { ref, leader } = await begin(cluster)
       cluster.kill(leader)
       cluster.kill(leader === 'a' ? 'b' : 'a')
-      await expect(ref.with({ deadline: 20_000 }).ask.deposit(1)).rejects.toThrow('docs/operate/backups.md#disaster-recovery')
+      await expect(ref.with({ deadline: 20_000 }).ask.deposit(1)).rejects.toThrow(
+        'docs/operate/backups.md#disaster-recovery',
+      )
     },
     { nodes: 4 },
   )

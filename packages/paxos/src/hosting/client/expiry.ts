@@ -21,7 +21,8 @@ export const DEADLINE_MARGIN_MS = 2 * TICK_INTERVAL_MS
 const STALL_TIMEOUT_MS = 30_000
 /** A deadline that is further away than this counts as none. */
 const MAX_DEADLINE_MS = 86_400_000
-const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/backups.md#disaster-recovery'
+const NO_LEADER =
+  'none can win an election; if most have lost their data for good, see docs/operate/backups.md#disaster-recovery'
 
 /** Stands for the handler of the call that opens a group. If the group is deleted meanwhile, the opening starts again. */
 export const OPENING = '~opening'
