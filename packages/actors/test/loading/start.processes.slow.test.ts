@@ -83,16 +83,16 @@ describe('the code of a plain start', () => {
     expect(matching('system', CORE)).not.toEqual([])
     expect([...matching('import', CORE), ...matching('worker', CORE)]).toEqual([])
     expect(matching('import', /msgpackr/)).toEqual([])
-    expect(kB('import')).toBeLessThan(440)
-    expect(kB('worker')).toBeLessThan(705)
+    expect(kB('import')).toBeLessThan(410)
+    expect(kB('worker')).toBeLessThan(665)
   })
 
   test('no thread loads the code for other nodes, rollouts or inspectors', async () => {
     const { kB, matching } = await loadsOf('', 'await (await system.spawn(counter)).ask.add()')
     expect(matching('worker', CORE)).not.toEqual([])
     for (const by of ['import', 'system', 'worker']) expect(matching(by, ON_DEMAND)).toEqual([])
-    expect(kB('worker')).toBeLessThan(1_790)
-    expect(kB('import') + kB('system')).toBeLessThan(1_930)
+    expect(kB('worker')).toBeLessThan(1_765)
+    expect(kB('import') + kB('system')).toBeLessThan(1_900)
   })
 
   test.each([
