@@ -1,8 +1,9 @@
 // Loads the code that balances actors across threads. A system without the option `balance` never reads that code.
 import { createRequire } from 'node:module'
 import { InvalidCall } from '../core/errors.ts'
+import type * as BalancePart from '../core/thread/balance-part.ts'
 
-export type BalanceCode = typeof import('../core/thread/balance-part.ts')
+export type BalanceCode = typeof BalancePart
 
 export async function loadBalancePart(): Promise<BalanceCode> {
   const code = await import('../core/thread/balance-part.ts')
