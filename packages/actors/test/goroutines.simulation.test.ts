@@ -227,7 +227,8 @@ describe('a lost thread', () => {
             sim.go(fixture.starter(thread((n % 3) + 1), n % 2 === 0 ? 'wait' : 'end', log), { on: thread(n) }),
             sim.go(fixture.hopping(10, PLACES, log), { on: thread(n) }),
           ])
-          await sim.sleep(sim.random() * 20)
+          // The first seed loses the thread at once, so that even a short search sees a task fail with ThreadLost.
+          if (seed > 0) await sim.sleep(sim.random() * 20)
           sim.loseThread(1 + Math.floor(sim.random() * 3))
           await sim.sleep(sim.random() * 20)
           for (const task of tasks) await task.stop()
