@@ -76,7 +76,9 @@ export class GoroutineSpread {
     const [partner] = (isWorker ? [] : users)
       .values()
       .flatMap((all, at) => all.values().filter(({ sides }) => (sides | channels[at]![1]) === BOTH_SIDES))
-    const started = start(partner && platform.chooseThread(partner.started.address.home))
+    // Only a choice by load considers the spare thread, on which the partner may run.
+    const home = partner?.started.address.home
+    const started = start(partner && platform.chooseThread(undefined, thread => (thread === home ? 0 : 1)))
     for (const [index, all] of users.entries()) {
       const user = { protocol, index, sides: channels[index]![1], started }
       const remove = (): boolean => all.delete(user)
