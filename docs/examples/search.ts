@@ -96,7 +96,9 @@ export const searcher = behavior(import.meta, {
   handlers: {
     search: takes(z.object({ text: z.string().max(200) }), async (ctx, { text }) => {
       const partitions = ctx.group(partition)
-      const lists = await Promise.all(termsOf(text).map(term => partitions.at(partitionOf(term)).ask.postings(term)))
+      const asks = termsOf(text).map(term => partitions.at(partitionOf(term)).ask.postings(term))
+      // A partition that does not answer has crashed, and will be built again.
+      const lists = await Promise.all(asks).catch(() => Promise.reject(Building()))
       return [...(lists[0]?.keys() ?? [])]
         .filter(file => lists.every(postings => postings.has(file)))
         .map(file => ({ file, score: lists.reduce((sum, postings) => sum + postings.get(file)!, 0) }))

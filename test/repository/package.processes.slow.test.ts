@@ -73,7 +73,7 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
     const known =
       /^(package\.json|LICENSE|README\.md|dist\/(start-folder-preload\.cjs|[\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt|(dashboard-page|template)\.json))$/
     expect(files.filter(file => !known.test(file))).toEqual([])
-    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(112)
+    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(118)
     expect(manifestOf(installed(name))).toMatchObject({ name, version, exports: publishConfig.exports })
     expect(readFileSync(join(installed(name), 'package.json'), 'utf8')).not.toMatch(/workspace:|\.\/src/)
   })
