@@ -49,7 +49,7 @@ export function guardedRef<B>(ref: Ref<B>, lock: GuardingLock, limits: AskOption
   return sendable(guarded, () => [ref as never, lock, limits]) as unknown as Ref<Unfenced<B>>
 }
 /** Release 0.8.0 sent and stored options that it had not checked, and that `with` would refuse. */
-function restored<B>(
+function restoreGuardedRef<B>(
   ref: Ref<B>,
   lock: GuardingLock,
   { deadline, caller, idempotencyKey }: AskOptions = {},
@@ -61,7 +61,7 @@ function restored<B>(
   })
 }
 
-const sendable = ownCodec('troupe guarded ref', restored)
+const sendable = ownCodec('troupe guarded ref', restoreGuardedRef)
 
 /** Returns a proxy that creates each method on first use. */
 function methods(make: (name: string) => Method): object {

@@ -10,7 +10,7 @@ import { type ActorId, Refusal } from '@troupe/actors'
 import type { WaitStep } from './deadlock.ts'
 import { ALL } from './lock.ts'
 
-interface About {
+interface ErrorOrigin {
   readonly actor?: ActorId
   readonly cause?: unknown
 }
@@ -21,7 +21,7 @@ function lockError<Data>(code: string, text: (data: Data) => string) {
     static is(error: unknown): error is Refusal<Data> {
       return error instanceof Refusal && error.code === code
     }
-    constructor(data: Data, about: About = {}) {
+    constructor(data: Data, about: ErrorOrigin = {}) {
       super(code, data, { message: text(data), ...about })
     }
   }
@@ -119,12 +119,12 @@ function describeCycle(path: readonly WaitStep[]): string {
 
 const classes = [Busy, WaitTimeout, LockLost, LockReentered, LockCycle, LockMismatch, LockTableFull, LockGivenUp]
 const more = [LockRequestInvalid, StaleToken, NoToken]
-const byCode = new Map<string, new (data: never, about: About) => Refusal>(
+const errorClassByCode = new Map<string, new (data: never, about: ErrorOrigin) => Refusal>(
   [...classes, ...more].map(Class => [Class.code, Class as never]),
 )
 
 /** Converts a plain Refusal with a lock error's code into an instance of that class. Returns other errors unchanged. */
 export function lockErrorOf(error: unknown, actor: ActorId): unknown {
-  const Class = error instanceof Refusal && error.constructor === Refusal ? byCode.get(error.code) : undefined
+  const Class = error instanceof Refusal && error.constructor === Refusal ? errorClassByCode.get(error.code) : undefined
   return Class === undefined ? error : new Class((error as Refusal).data as never, { actor, cause: error })
 }

@@ -2,21 +2,24 @@
 import type { AnyBehavior, Context } from '@troupe/actors'
 import { behaviorNamed, keyed, namesIn } from '@troupe/actors/hosting'
 import { hostFinders } from '@troupe/actors/internal'
-import { groupExistence } from './group-supervisor.ts'
+import { checkGroupExistence } from './group-supervisor.ts'
 import { replica } from './replica-actor.ts'
 import { CALL, groupProxy } from './replica-client.ts'
 import type { GroupSpec } from './replica-spec.ts'
 
-type By = Pick<Context, 'lookup'>
+type LookupContext = Pick<Context, 'lookup'>
 
 hostFinders.set('replicated', {
-  async find(by: By, hosted: AnyBehavior, group: string) {
+  async find(by: LookupContext, hosted: AnyBehavior, group: string) {
     const names = namesIn(hosted) as Extract<ReturnType<typeof namesIn>, { inner: unknown }>
     const inner = await behaviorNamed(by, names.inner)
-    const found = await groupExistence(by, replica(inner, undefined), { ...(names.options[0] as GroupSpec), group })
+    const found = await checkGroupExistence(by, replica(inner, undefined), {
+      ...(names.options[0] as GroupSpec),
+      group,
+    })
     return found === 'exists' ? keyed(by, inner, groupProxy, group).at(CALL) : undefined
   },
   // The name is spelled out, because most behaviors that are looked up cannot be wrapped as a replica.
-  runs: async (by: By, behavior, group) =>
+  runs: async (by: LookupContext, behavior, group) =>
     (await by.lookup({ name: `warden(replica(${behavior}))` } as never, group)) !== undefined,
 })

@@ -17,11 +17,11 @@ import { clock, copyValue, isStoppingAll, type KeyHostOptions, plannedNodes, ret
 import { OVERLOAD } from './client/overload.ts'
 import { hasExpired, isRefusedForNodes, isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
-import { groupExistence, supervisorOf } from './group-supervisor.ts'
+import { checkGroupExistence, supervisorOf } from './group-supervisor.ts'
 import { nodesOf } from './node-replicas.ts'
 import { BEGIN, CALL, groupProxy } from './replica-client.ts'
 import type { GroupSpec } from './replica-spec.ts'
-import { answerFromNewState, isRead } from './unknown-keys.ts'
+import { answerFromInitialState, isReadonlyHandlerCall } from './unknown-keys.ts'
 import { ACCEPT_REPLAY } from './machine/state-repair.ts'
 
 /** The parameters of one spawn of a replicated actor. `acceptReplay` applies to this spawn only, and is not stored. */
@@ -65,8 +65,8 @@ export async function openGroup(
     try {
       const opening = { ...spec, group, options }
       if (read === undefined) return await attempt(system, kind, b, opening, ownInit, key, onStalled)
-      const isUnknown = isRead(read) && (await groupExistence(system, kind, opening)) === 'unknown'
-      return { answer: isUnknown ? answerFromNewState(system, b, ownInit, key!, read) : undefined } as never
+      const isUnknown = isReadonlyHandlerCall(read) && (await checkGroupExistence(system, kind, opening)) === 'unknown'
+      return { answer: isUnknown ? answerFromInitialState(system, b, ownInit, key!, read) : undefined } as never
     } catch (error) {
       // a close interrupts the attempt at any of its steps, each of which has an error of its own
       if (key === undefined && isStoppingAll(system) && !(error instanceof SystemClosed))

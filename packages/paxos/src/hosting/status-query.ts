@@ -6,12 +6,12 @@ import { type AnyRef, type Context, Expired } from '@troupe/actors'
 import { clock, perThread, threadIdOf, unowned } from '@troupe/actors/internal'
 
 /** The limits of a status query's deadline. Between them, it is twice the time of the thread's slowest recent answer. */
-const MIN_DEADLINE_MS = 750
-const MAX_DEADLINE_MS = 6_000
+const MIN_STATUS_DEADLINE_MS = 750
+const MAX_STATUS_DEADLINE_MS = 6_000
 /** How long a slow answer lengthens the deadline. */
-const MEMORY_MS = 60_000
+const SLOW_ANSWER_RETENTION_MS = 60_000
 
-const threadsOf = perThread(() => ({
+const threadLatenciesOf = perThread(() => ({
   slow: new Map<number, { readonly deadline: number; readonly until: number }>(),
   probed: new Set<number>(),
 }))
@@ -23,17 +23,17 @@ export async function queryStatus<R extends object, T>(
   query: (ref: R) => Promise<T>,
   minMs = 0,
 ): Promise<T> {
-  const [{ slow, probed }, thread] = [threadsOf(by), threadIdOf(by, ref as AnyRef)]
+  const [{ slow, probed }, thread] = [threadLatenciesOf(by), threadIdOf(by, ref as AnyRef)]
   const deadlineAt = (now: number): number => {
     if (now > (slow.get(thread)?.until ?? Infinity)) slow.delete(thread)
-    return slow.get(thread)?.deadline ?? MIN_DEADLINE_MS
+    return slow.get(thread)?.deadline ?? MIN_STATUS_DEADLINE_MS
   }
   const timed = async (to: R, atLeastMs: number): Promise<T> => {
     const startedAt = clock(by)
     const answer = await query((to as AnyRef).with({ deadline: Math.max(atLeastMs, deadlineAt(startedAt)) }) as R)
     const now = clock(by)
-    const deadline = Math.min(2 * (now - startedAt), MAX_DEADLINE_MS)
-    if (deadline >= deadlineAt(now)) slow.set(thread, { deadline, until: now + MEMORY_MS })
+    const deadline = Math.min(2 * (now - startedAt), MAX_STATUS_DEADLINE_MS)
+    if (deadline >= deadlineAt(now)) slow.set(thread, { deadline, until: now + SLOW_ANSWER_RETENTION_MS })
     return answer
   }
   try {
@@ -42,7 +42,7 @@ export async function queryStatus<R extends object, T>(
     // no caller waits for this second query, which only measures how slow the thread is
     if (error instanceof Expired && !probed.has(thread)) {
       probed.add(thread)
-      void Promise.allSettled([timed(unowned(ref), MAX_DEADLINE_MS)]).then(() => probed.delete(thread))
+      void Promise.allSettled([timed(unowned(ref), MAX_STATUS_DEADLINE_MS)]).then(() => probed.delete(thread))
     }
     throw error
   }

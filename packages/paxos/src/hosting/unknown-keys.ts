@@ -8,12 +8,19 @@ import type { CallResult, Command } from './machine/command.ts'
 import { GroupMachine } from './machine/machine.ts'
 import { CALL, STALE } from './replica-client.ts'
 
-type Read = NonNullable<KeyHostOptions['read']>
+type ReadonlyKeyRequest = NonNullable<KeyHostOptions['read']>
 
 /** False for a call of `replicas(ref)`, whose method may have the name of a `readonly` handler. */
-export const isRead = ({ call: { hostKey = CALL } }: Read): boolean => hostKey === CALL || hostKey === STALE
+export const isReadonlyHandlerCall = ({ call: { hostKey = CALL } }: ReadonlyKeyRequest): boolean =>
+  hostKey === CALL || hostKey === STALE
 
-export function answerFromNewState(by: Opener, b: AnyBehavior, init: unknown, key: string, read: Read): CallResult {
+export function answerFromInitialState(
+  by: Opener,
+  b: AnyBehavior,
+  init: unknown,
+  key: string,
+  read: ReadonlyKeyRequest,
+): CallResult {
   const { call, sender, self } = read
   const machine = new GroupMachine(
     () => new RecordedActor(by, b, self),

@@ -48,7 +48,7 @@ export interface ReplicaActorHost extends TurnHost {
 export const Behind = refusal<{ lost: boolean }>('behind')
 
 /** The method that does nothing but answer once the `started` hook has ended. */
-export const AFTER_START = '~after start'
+export const AWAIT_STARTED_METHOD = '~after start'
 
 /** How long a session call or a quorum read waits for this replica to fetch changes that other replicas have. */
 const CATCH_UP_TIMEOUT_MS = 1_000
@@ -117,7 +117,7 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
           if (hostOf(ctx) !== undefined) return runHook(ctx, () => stopping(ctx, why))
         },
       }),
-      handlers: Object.fromEntries([...wrappedHandlers, ...builtInHandlers, [AFTER_START, () => {}]]),
+      handlers: Object.fromEntries([...wrappedHandlers, ...builtInHandlers, [AWAIT_STARTED_METHOD, () => {}]]),
       ...(options && { options }),
       ...(mailbox && { mailbox }),
       ...(supervision && { supervision }),

@@ -19,7 +19,7 @@ import { DECOMMISSION, type HostRef, type NodeAgent, REPORT } from './maintenanc
 import type { Owner } from './owners.ts'
 import type { HostCalls } from './peer-hosts.ts'
 import { ReplicaGroup, type GroupContext, type MovedGroup } from './replica-group.ts'
-import { STOP } from './router.ts'
+import { STOP_KEY_METHOD } from './router.ts'
 import { type AvailableSettings, describeDifference, HOST } from './settings.ts'
 
 interface Init {
@@ -88,7 +88,7 @@ export const replicaHost = behavior(import.meta, {
     },
     route: (ctx, key: string, method: string, ...args: unknown[]) => route(ctx, 0, key, method, args),
     run: (ctx, hops: number, key: string, method: string, ...args: unknown[]) => route(ctx, hops, key, method, args),
-    stopKey: (ctx, key: string, drain: boolean) => route(ctx, 0, key, STOP, [drain]),
+    stopKey: (ctx, key: string, drain: boolean) => route(ctx, 0, key, STOP_KEY_METHOD, [drain]),
     /**
      * Receives the handshake of another node's host. `hearsAll` is true if that host accepts the status of all shards
      * in one summary message.
@@ -142,7 +142,7 @@ declareTraits(replicaHost, {
   internal: true,
   inspection: hostInspection,
   takeBackMail: ({ group }: State, key, actor, mail) => group!.actors.takeBack(key, actor, mail),
-  heldTells: ({ group }: State) => group?.actors.heldCount ?? 0,
+  heldTells: ({ group }: State) => group?.actors.heldMessageCount ?? 0,
   expendable: ['hear', 'hearAll', 'meet', 'inherit'],
 })
 

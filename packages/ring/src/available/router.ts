@@ -89,17 +89,17 @@ const TO_SOURCE = MAX_HOPS + 1
 /** The method by which a node reports that it has run calls for the key's shard. */
 const SERVED = '~served'
 /** The method by which a node names the followers of a key. */
-const FOLLOWERS = '~followers'
+const SHARE_FOLLOWERS_METHOD = '~followers'
 /** The method by which a node passes a key's timers on. It is routed like a call. */
-const TIMERS = '~timers'
+const HAND_OVER_TIMERS_METHOD = '~timers'
 /** The method that stops a key's actors. It is routed like a call. */
-export const STOP = '~stop'
+export const STOP_KEY_METHOD = '~stop'
 /** How the id of an actor that follows for gateways begins. Its reads go where its subscriptions go. */
 const LISTENER = '~listener#'
 /** How often a router that its host has left behind checks the nodes of its remaining calls. */
 const REMAINING_CALLS_POLL_MS = 100
 /** How many tells of replicated actors a node remembers at least. A new leader resends only the last few. */
-const MAX_SEEN_TELLS = 16_384
+const REMEMBERED_TELL_COUNT = 16_384
 
 export class Router {
   readonly #scope: LastingScope
@@ -119,8 +119,8 @@ export class Router {
    * The shards that this node has taken while it reached all nodes, so that their followers hear all events here. One
    * that goes to another node stays until a heartbeat has passed without a call, which the value records.
    */
-  readonly #soleServer = new Map<number, 'called' | 'quiet'>()
-  #reachesAll = false
+  readonly #exclusivelyServedShards = new Map<number, 'called' | 'quiet'>()
+  #canReachAllNodes = false
   /** The ids of the latest tells of replicated actors. Routes can change, so their numbers may arrive out of order. */
   #seenTells: MovedRoutes['seenTells'] = [new Set(), new Set()]
 
@@ -154,7 +154,7 @@ export class Router {
   }
   /** Updates the routes and retries calls, after nodes have joined, left or become unreachable. */
   changed(): void {
-    this.#reachesAll = sites(this.#scope).every(({ state }) => state !== 'suspect')
+    this.#canReachAllNodes = sites(this.#scope).every(({ state }) => state !== 'suspect')
     for (let shard = 0; shard < this.#host.settings.shards; shard++) this.#choose(shard)
     for (const call of this.#calls)
       if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#retry(call)
@@ -163,36 +163,38 @@ export class Router {
   }
   /** Tells the nodes that serve this node's keys, or are about to, who follows them. */
   shareFollowers(): void {
-    const hosts = this.#takeoverHosts()
+    const hosts = this.#hostsSupportingHandover()
     if (hosts.size === 0) return
-    const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#preferred(shard))
-    for (const [heir, key, followers] of this.#actors.followersToShare(heirOf, shard => this.#soleServer.has(shard)))
-      heir.tell.run(MAX_HOPS, key, FOLLOWERS, followers)
+    const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#preferredOwnerOf(shard))
+    for (const [heir, key, followers] of this.#actors.followersToShare(heirOf, shard =>
+      this.#exclusivelyServedShards.has(shard),
+    ))
+      heir.tell.run(MAX_HOPS, key, SHARE_FOLLOWERS_METHOD, followers)
   }
   /** Lets pages and programs move on, once no more calls for their keys come here. Called at each heartbeat. */
   handOverListeners(): void {
-    for (const [shard, activity] of this.#soleServer) {
+    for (const [shard, activity] of this.#exclusivelyServedShards) {
       if (this.#routes.get(shard) === this.#host.node) continue
-      if (activity === 'called') this.#soleServer.set(shard, 'quiet')
-      else this.#soleServer.delete(shard)
+      if (activity === 'called') this.#exclusivelyServedShards.set(shard, 'quiet')
+      else this.#exclusivelyServedShards.delete(shard)
     }
-    this.#actors.releaseListeners(shard => !this.#soleServer.has(shard) && this.isServedElsewhere(shard))
+    this.#actors.releaseListeners(shard => !this.#exclusivelyServedShards.has(shard) && this.isServedElsewhere(shard))
   }
   /** Passes the timers that calls have set to the nodes that serve their keys now. */
   handOverTimers(): void {
-    const [hosts, { shards }] = [this.#takeoverHosts(), this.#host.settings]
+    const [hosts, { shards }] = [this.#hostsSupportingHandover(), this.#host.settings]
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#routes.get(shard)!)
-    const displaced = new Set(this.#displacedShards().filter(shard => heirOf(shard) !== undefined))
+    const displaced = new Set(this.#shardsServedElsewhere().filter(shard => heirOf(shard) !== undefined))
     if (displaced.size === 0) return
     for (const [key, timers] of this.#actors.takeTimers(displaced))
-      heirOf(slotOf(key, shards))!.tell.run(MAX_HOPS, key, TIMERS, timers)
+      heirOf(slotOf(key, shards))!.tell.run(MAX_HOPS, key, HAND_OVER_TIMERS_METHOD, timers)
   }
   /** The hosts of the other nodes that take followers and timers, by node. */
-  #takeoverHosts(): Map<string, Ref<RoutedCalls> | undefined> {
+  #hostsSupportingHandover(): Map<string, Ref<RoutedCalls> | undefined> {
     const able = sites(this.#scope).filter(({ self, release }) => !self && supports(release, 'keyHandover'))
     return new Map(able.map(({ name }) => [name, this.#host.hostAt(name)]))
   }
-  #preferred(shard: number): string {
+  #preferredOwnerOf(shard: number): string {
     return this.#pendingRoutes.get(shard)?.to ?? this.#routes.get(shard) ?? this.#host.node
   }
   /** Reports the shards that this node has run calls for to the nodes that serve them now. */
@@ -202,11 +204,11 @@ export class Router {
       const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
       if (peer === undefined) continue
       this.#served.delete(shard)
-      peer.tell.run(MAX_HOPS, key, SERVED, this.#soleServer.has(shard))
+      peer.tell.run(MAX_HOPS, key, SERVED, this.#exclusivelyServedShards.has(shard))
     }
   }
   /** A partition can end link by link, so the sender may not have reached the node that serves. The report is passed on. */
-  #takeReport(key: string, isHandover: boolean): void {
+  #handleMissedEventsReport(key: string, isHandover: boolean): void {
     const shard = slotOf(key, this.#host.settings.shards)
     this.#actors.reportMissed(shard, isHandover)
     if (!isHandover) this.#served.set(shard, key)
@@ -224,7 +226,7 @@ export class Router {
   /** Lets the goroutines that `started` has begun follow their keys, once another node serves those. */
   handOverGoroutines(): void {
     const { shards } = this.#host.settings
-    const displaced = new Set(this.#displacedShards())
+    const displaced = new Set(this.#shardsServedElsewhere())
     if (displaced.size === 0) return
     for (const key of this.#actors.endDisplaced(displaced))
       this.#host.hostAt(this.#routes.get(slotOf(key, shards))!)!.tell.run(MAX_HOPS, key, FLUSH)
@@ -234,7 +236,7 @@ export class Router {
     const to = this.#routes.get(shard)
     return to !== undefined && to !== this.#host.node && this.#host.hostAt(to) !== undefined
   }
-  #displacedShards(): number[] {
+  #shardsServedElsewhere(): number[] {
     return Array.from({ length: this.#host.settings.shards }, (_, shard) => shard).filter(shard =>
       this.#isDisplaced(shard),
     )
@@ -242,7 +244,7 @@ export class Router {
   #isDisplaced(shard: number): boolean {
     if (this.#actors.countIn(shard) === 0 || !this.isServedElsewhere(shard)) return false
     const { node, settings } = this.#host
-    if (this.#preferred(shard) === node) return false
+    if (this.#preferredOwnerOf(shard) === node) return false
     // `merged` and local reads run on every owner
     if (settings.merged === undefined && settings.copies !== Infinity) return true
     const { nodes, owners } = this.#host.reach(shard)
@@ -281,7 +283,7 @@ export class Router {
   #setRoute(shard: number, to: string): string {
     this.#pendingRoutes.delete(shard)
     this.#routes.set(shard, to)
-    if (to === this.#host.node && this.#reachesAll) this.#soleServer.set(shard, 'called')
+    if (to === this.#host.node && this.#canReachAllNodes) this.#exclusivelyServedShards.set(shard, 'called')
     return to
   }
   #destinationOf(ctx: Context, key: string, method: string): string {
@@ -295,19 +297,20 @@ export class Router {
   }
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
-    if (method === SERVED) return this.#takeReport(key, args[0] === true)
-    if (method === FOLLOWERS) return this.#actors.inheritFollowers(key, args[0] as FollowerWire[])
+    if (method === SERVED) return this.#handleMissedEventsReport(key, args[0] === true)
+    if (method === SHARE_FOLLOWERS_METHOD) return this.#actors.inheritFollowers(key, args[0] as FollowerWire[])
     const builtIn = method.startsWith('~') ? readCall(method, args) : undefined
     const handler = builtIn?.handler ?? method
-    const owner = hops >= MAX_HOPS ? this.#lastDestination(hops, key) : this.#destinationOf(ctx, key, handler)
+    const owner = hops >= MAX_HOPS ? this.#finalDestinationNode(hops, key) : this.#destinationOf(ctx, key, handler)
     const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
     const to = source ?? owner
     const nextHops = source === undefined ? hops + 1 : TO_SOURCE
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
-    if (method === STOP) return this.#stop(ctx, key, args[0] as boolean, to, nextHops, hops === 0)
+    if (method === STOP_KEY_METHOD)
+      return this.#stopKeyAndForward(ctx, key, args[0] as boolean, to, nextHops, hops === 0)
     const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
     if (peer === undefined) {
-      if (method === TIMERS) return this.#actors.inheritTimers(key, args[0] as TimerData[])
+      if (method === HAND_OVER_TIMERS_METHOD) return this.#actors.inheritTimers(key, args[0] as TimerData[])
       if (this.#actors.tryPark(ctx, key)) return
       if (builtIn?.key?.isTell === true) {
         if (!this.#tryRecordTell(builtIn.key.key)) return
@@ -330,28 +333,36 @@ export class Router {
    * Returns this node, unless a new owner has chosen it as the source and another node serves the shard, and so has its
    * followers. During a leave, that node may lack the data.
    */
-  #lastDestination(hops: number, key: string): string {
+  #finalDestinationNode(hops: number, key: string): string {
     const shard = slotOf(key, this.#host.settings.shards)
-    if (hops !== TO_SOURCE || this.#soleServer.has(shard) || !this.#host.copyOf(shard)) return this.#host.node
+    if (hops !== TO_SOURCE || this.#exclusivelyServedShards.has(shard) || !this.#host.copyOf(shard))
+      return this.#host.node
     return sites(this.#scope).every(({ state }) => state === 'up') ? this.#choose(shard) : this.#host.node
   }
   /** Returns false if this node has had that tell of a replicated actor before. */
   #tryRecordTell(id: string): boolean {
     const [current, previous] = this.#seenTells
     if (current.has(id) || previous.has(id)) return false
-    if (current.add(id).size >= MAX_SEEN_TELLS) this.#seenTells = [new Set(), current]
+    if (current.add(id).size >= REMEMBERED_TELL_COUNT) this.#seenTells = [new Set(), current]
     return true
   }
   #noteCall(key: string): void {
     const shard = slotOf(key, this.#host.settings.shards)
     this.#served.set(shard, key)
-    if (this.#soleServer.get(shard) === 'quiet') this.#soleServer.set(shard, 'called')
+    if (this.#exclusivelyServedShards.get(shard) === 'quiet') this.#exclusivelyServedShards.set(shard, 'called')
   }
   /**
    * Stops the key's actor here, and passes the stop on to the node `to`. The first host also sends it to all other nodes,
    * as one that has served the key before may still have some of the sender's messages.
    */
-  #stop(ctx: Context, key: string, drain: boolean, to: string, hops: number, isFirst: boolean): void | Later<unknown> {
+  #stopKeyAndForward(
+    ctx: Context,
+    key: string,
+    drain: boolean,
+    to: string,
+    hops: number,
+    isFirst: boolean,
+  ): void | Later<unknown> {
     if (this.#actors.tryPark(ctx, key)) return
     const stops = sites(this.#scope).map(async ({ name, self, release }) => {
       if (self) return await this.#actors.stop(key, drain)
@@ -359,7 +370,9 @@ export class Router {
       if (peer === undefined) return
       const { ask } = detached(peer).with({ deadline: Infinity })
       const isRouted = supports(release, 'keyHandover')
-      const stopped = isRouted ? ask.run(name === to ? hops : Infinity, key, STOP, drain) : ask.stopKey(key, drain)
+      const stopped = isRouted
+        ? ask.run(name === to ? hops : Infinity, key, STOP_KEY_METHOD, drain)
+        : ask.stopKey(key, drain)
       await (name === to ? stopped : stopped.catch(() => {})) // an actor whose node has ended is stopped
     })
     return deferReply<unknown>(

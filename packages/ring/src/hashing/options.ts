@@ -31,7 +31,7 @@ export interface RingOptions {
 }
 
 const STRATEGIES: readonly Strategy[] = ['ring', 'ketama', 'rendezvous', 'jump', 'maglev']
-const OPTIONS = { strategy: 'any', hash: 'string', virtualNodes: 'positive', tableSize: 'count' } as const
+const RING_OPTION_RULES = { strategy: 'any', hash: 'string', virtualNodes: 'positive', tableSize: 'count' } as const
 const VIRTUAL_NODES = 160
 const TABLE_SIZE = 65_537
 const MAX_TABLE_SIZE = 2 ** 24
@@ -46,7 +46,7 @@ export const checkRingOptions: typeof checkOptions = (call, options, rules) => {
 }
 
 export function resolveOptions(options: RingOptions): Settings {
-  checkRingOptions('ring', options, OPTIONS)
+  checkRingOptions('ring', options, RING_OPTION_RULES)
   const { strategy = 'ring', virtualNodes, tableSize } = options
   if (!STRATEGIES.includes(strategy))
     throw badOption(`there is no strategy ${formatValue(strategy)}: use one of ${STRATEGIES.join(', ')}`)

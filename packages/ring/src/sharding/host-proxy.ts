@@ -46,13 +46,13 @@ import { reopeningsOf } from './keys/reopen-keys.ts'
 
 /** A reserved method name that asks the shard proxy for the ref of a key's replicated actor. */
 export const FIND_HOST = '~host'
-/** The call for which a proxy looks for a key's actor. It has only `handler` until the shard has replied IS_READ. */
-export interface FirstCall {
+/** The call for which a proxy looks for a key's actor. It has only `handler` until the shard has replied READONLY_CALL_REPLY. */
+export interface HostLookupCall {
   readonly handler: string
   readonly call?: RoutedCall
   readonly sender?: AnyRef | undefined
 }
-export const IS_READ = 'is read'
+export const READONLY_CALL_REPLY = 'is read'
 /**
  * Marks an ordinary message, as opposed to a deduplicated tell (ONCE). The proxy for a replicated actor serves only one
  * key, so it takes this marker as its key argument.
@@ -76,7 +76,7 @@ const SHARD_OUTAGES = [NodeLost, ThreadLost, ActorStopped, SystemClosed, MoveInD
 /** The delay between two attempts to get the ref of a key's replicated actor from its shard. */
 const RETRY_DELAY_MS = 20
 /** A read is repeated after this time, as its shard may have moved and left the work on a node that is now lost. */
-const READ_DEADLINE_MS = 45_000
+const UNKNOWN_KEY_READ_DEADLINE_MS = 45_000
 /** A deadline that is further away than this counts as none. */
 const MAX_DEADLINE_MS = 86_400_000
 
@@ -89,7 +89,7 @@ interface State {
   foundAt: number
 }
 type Ctx = Context<State>
-type Answer = NonNullable<UnknownKeyRead['answer']>
+type UnknownKeyAnswer = NonNullable<UnknownKeyRead['answer']>
 
 export const hostProxy = behavior(import.meta, {
   name: 'way to the host of a key',
@@ -159,7 +159,7 @@ function forwardToHost(ctx: Ctx, ref: UntypedRef, how: string, method: string, a
 }
 
 /** Replies for a key that does not exist, and stops the proxy, of which callers could otherwise create any number. */
-function reply(ctx: Ctx, answer: Answer): Later<unknown> {
+function reply(ctx: Ctx, answer: UnknownKeyAnswer): Later<unknown> {
   stopIfIdle(ctx, ctx.self as AnyRef).catch(() => {}) // the system is closing
   const later = ctx.later<unknown>()
   if ('error' in answer) later.reject(answer.error)
@@ -170,9 +170,9 @@ function reply(ctx: Ctx, answer: Answer): Later<unknown> {
 async function findHostOrAnswer(
   ctx: Ctx,
   call: RoutedCall | undefined,
-): Promise<{ host: UntypedRef } | { answer: Answer }> {
+): Promise<{ host: UntypedRef } | { answer: UnknownKeyAnswer }> {
   let found = await askShard(ctx, call && { handler: call.handler })
-  if (found === IS_READ) {
+  if (found === READONLY_CALL_REPLY) {
     const read = await askShard(ctx, { handler: call!.handler, call: call!, sender: ctx.sender })
     const { answer } = read as Partial<UnknownKeyRead>
     if (answer !== undefined) return { answer }
@@ -181,7 +181,7 @@ async function findHostOrAnswer(
   return { host: found as UntypedRef }
 }
 
-async function askShard(ctx: Ctx, first?: FirstCall): Promise<unknown> {
+async function askShard(ctx: Ctx, first?: HostLookupCall): Promise<unknown> {
   const { group, key } = ctx.state
   const isClosing = closing(ctx)
   const proxy = await behaviorNamed(ctx, 'shard gateway')
@@ -191,7 +191,7 @@ async function askShard(ctx: Ctx, first?: FirstCall): Promise<unknown> {
     try {
       // No deadline: later messages wait for this lookup too, so it must outlive the first ask. Starting the key's
       // actor, which may wait in a queue, would also inherit a deadline.
-      const deadline = first?.call === undefined ? Infinity : READ_DEADLINE_MS
+      const deadline = first?.call === undefined ? Infinity : UNKNOWN_KEY_READ_DEADLINE_MS
       return await detached(shard).with({ deadline }).ask[FIND_HOST]!(first)
     } catch (error) {
       if (isClosing()) throw closingError(group)

@@ -7,22 +7,22 @@ import { type AnyBehavior, type Context, InvalidCall, type Timer, TroupeError } 
 import { isHosted, slotOf } from '@troupe/actors/hosting'
 import { announceLostShard, persistentName } from '@troupe/actors/internal'
 import type { GroupSettings } from './group.ts'
-import { LOSS_KEY, type ShardKeys } from './saved-keys.ts'
+import { SHARD_LOSS_STORAGE_KEY, type ShardKeys } from './saved-keys.ts'
 import { shardCoordinator } from './shard-coordinator.ts'
 
 /** The part of a shard's state for its report. Sent between nodes: the field names are fixed. */
-export interface LossReport extends ShardKeys {
+export interface ShardLossState extends ShardKeys {
   lossTimer?: Timer
 }
-type Ctx = Context<LossReport, 'sweep'>
+type ShardLossContext = Context<ShardLossState, 'sweep'>
 
 /** The request of `sweep` by which a region tells a new shard that it replaces a lost one. */
-export const REPLACES = 'replaces'
-/** The request of `sweep` that calls `reportLoss`. */
-export const REPORT_LOSS = 'report loss'
+export const REPLACES_LOST_SHARD_REQUEST = 'replaces'
+/** The request of `sweep` that calls `reportShardLoss`. */
+export const REPORT_LOSS_REQUEST = 'report loss'
 /** Keys that end with one node are reported together within this time. The delay doubles while nobody listens. */
-const REPORT_DELAY_MS = 100
-const MAX_REPORT_DELAY_MS = 2 ** 30
+const LOSS_REPORT_DELAY_MS = 100
+const MAX_LOSS_REPORT_DELAY_MS = 2 ** 30
 
 /** Returns the shard of a key in a group of `shards` shards, as the event `shardLost` numbers it. Throws InvalidCall. */
 export function shardOf(key: string, shards: number): number {
@@ -31,18 +31,22 @@ export function shardOf(key: string, shards: number): number {
 }
 
 /** Notes that keys of this shard have ended in a crash. Persistent and replicated ones have lost nothing. */
-export function noteLoss(ctx: Ctx, inner: AnyBehavior): void {
+export function recordShardLoss(ctx: ShardLossContext, inner: AnyBehavior): void {
   if (isHosted(inner) || persistentName(inner) !== undefined) return
   ctx.state.loss = 'unreported'
-  ctx.state.save?.(LOSS_KEY)
-  scheduleReport(ctx)
+  ctx.state.save?.(SHARD_LOSS_STORAGE_KEY)
+  scheduleLossReport(ctx)
 }
-export function scheduleReport(ctx: Ctx, delayMs = REPORT_DELAY_MS): void {
-  if (ctx.state.loss !== 'unreported' || delayMs > MAX_REPORT_DELAY_MS) return
+export function scheduleLossReport(ctx: ShardLossContext, delayMs = LOSS_REPORT_DELAY_MS): void {
+  if (ctx.state.loss !== 'unreported' || delayMs > MAX_LOSS_REPORT_DELAY_MS) return
   ctx.cancel(ctx.state.lossTimer)
-  ctx.state.lossTimer = ctx.after(delayMs, 'sweep', REPORT_LOSS, delayMs)
+  ctx.state.lossTimer = ctx.after(delayMs, 'sweep', REPORT_LOSS_REQUEST, delayMs)
 }
-export async function reportLoss(ctx: Ctx, { group, shards }: GroupSettings, delayMs: number): Promise<void> {
+export async function reportShardLoss(
+  ctx: ShardLossContext,
+  { group, shards }: GroupSettings,
+  delayMs: number,
+): Promise<void> {
   const { state, self } = ctx
   const timer = state.lossTimer
   let isReported = false
@@ -55,7 +59,7 @@ export async function reportLoss(ctx: Ctx, { group, shards }: GroupSettings, del
     if (!(error instanceof TroupeError)) throw error
   }
   if (timer !== state.lossTimer) return // a later loss has scheduled its own report
-  if (!isReported) return scheduleReport(ctx, 2 * delayMs)
+  if (!isReported) return scheduleLossReport(ctx, 2 * delayMs)
   state.loss = 'reported'
-  state.save?.(LOSS_KEY)
+  state.save?.(SHARD_LOSS_STORAGE_KEY)
 }

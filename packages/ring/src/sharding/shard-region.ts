@@ -39,7 +39,7 @@ import { ASK_FOR_IDLE } from './keys/local-idle.ts'
 import { paced } from './pacing.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
-import { REPLACES } from './shard-loss.ts'
+import { REPLACES_LOST_SHARD_REQUEST } from './shard-loss.ts'
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'
 
 interface State extends TableState {
@@ -128,7 +128,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
         const losesState = replaces && !isHosted(inner) && persistentName(inner) === undefined
         const all = threads.map(async n => {
           const made: Ref<Shard> = await spawnRoot(ctx, kind, coordinator, { on: thread(n), pinned: true })
-          if (losesState) await made.ask.sweep(REPLACES)
+          if (losesState) await made.ask.sweep(REPLACES_LOST_SHARD_REQUEST)
           return made
         })
         return deferReply<Ref<Shard>[]>(ctx, Promise.all(all))

@@ -21,7 +21,7 @@ export const DEADLINE_MARGIN_MS = 2 * TICK_INTERVAL_MS
 const STALL_TIMEOUT_MS = 30_000
 /** A deadline that is further away than this counts as none. */
 const MAX_DEADLINE_MS = 86_400_000
-const NO_LEADER =
+const NO_LEADER_MESSAGE =
   'none can win an election; if most have lost their data for good, see docs/operate/backups.md#disaster-recovery'
 
 /** Stands for the handler of the call that opens a group. If the group is deleted meanwhile, the opening starts again. */
@@ -44,7 +44,7 @@ export function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite
   const seen =
     contacts.length === 0
       ? `none is known here${spec === undefined ? ', so it may have been deleted' : ''}`
-      : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : NO_LEADER}`
+      : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : NO_LEADER_MESSAGE}`
   arrived?.resolve()
   if (reply === undefined && call.command === undefined) return
   const ran = open === undefined ? 'no' : 'unknown'

@@ -14,14 +14,14 @@ import type { CallKind } from './window.ts'
 import type { ReplicaResponse } from '../replica-messages.ts'
 
 /** The outcomes that prove that one send of a call was not applied. */
-const NOT_APPLIED = new Set<Outcome<Sealed>['kind']>(['not-leader', 'full', 'early', 'expired'])
+const NOT_APPLIED_OUTCOMES = new Set<Outcome<Sealed>['kind']>(['not-leader', 'full', 'early', 'expired'])
 
 /** Handles one response from a replica. Returns true if it shows that the replica does not lead. */
 export function handleResponse(ctx: ProxyContext, [what, number, outcome, session]: ReplicaResponse): boolean {
   const { state } = ctx
   // ignore a response from an earlier session, as call numbers restart with each session
   const call = what === 'call' && session === state.session ? state.pending.get(number) : undefined
-  if (call !== undefined && NOT_APPLIED.has(outcome.kind)) call.open!--
+  if (call !== undefined && NOT_APPLIED_OUTCOMES.has(outcome.kind)) call.open!--
   if (outcome.kind === 'not-leader' || outcome.kind === 'unknown') return true
   if (what === 'read') return handleReadResponse(ctx, number, outcome)
   if (what === 'open') {
@@ -44,7 +44,7 @@ export function handleResponse(ctx: ProxyContext, [what, number, outcome, sessio
       renewSession(ctx, number, call.open === 0)
       return false
     case 'done':
-      noteAnswer(state, 'writes', call)
+      recordAnswerLatency(state, 'writes', call)
       state.writtenAt = state.answeredAt
       deliverAnswer(ctx, call, outcome.reply)
       call.arrived?.resolve()
@@ -70,11 +70,11 @@ function handleReadResponse(ctx: ProxyContext, number: number, outcome: Outcome<
     scheduleFlush(ctx)
     return false
   }
-  if (!read.isStale) noteAnswer(ctx.state, 'reads', read)
+  if (!read.isStale) recordAnswerLatency(ctx.state, 'reads', read)
   deliverAnswer(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
   return false
 }
-function noteAnswer(state: ProxyState, kind: CallKind, { startedAt }: WaitingCall): void {
+function recordAnswerLatency(state: ProxyState, kind: CallKind, { startedAt }: WaitingCall): void {
   state.answeredAt = state.lastContactAt
   state.window.answered(kind, state.answeredAt - startedAt)
 }

@@ -13,7 +13,7 @@ import { maxInFlight, tryShed } from './overload.ts'
 import type { ReplicaEndpoint, NumberedKey } from '../replica-messages.ts'
 
 /** If the leader is silent for this long, the proxy asks all replicas who leads. */
-export const LEADER_INQUIRY_MS = 2 * TICK_INTERVAL_MS
+export const LEADER_SILENCE_TIMEOUT_MS = 2 * TICK_INTERVAL_MS
 
 /** Schedules a tick in `ms`, unless one is due sooner. */
 export function scheduleTick(ctx: ProxyContext, ms = TICK_INTERVAL_MS): void {
@@ -53,7 +53,7 @@ export function enqueue(
   })
 }
 /** Queues a command of the proxy itself, for which no caller waits. */
-export function enqueueOwn(ctx: ProxyContext, command: Command): void {
+export function enqueueProxyCommand(ctx: ProxyContext, command: Command): void {
   enqueue(ctx, seal(ctx, command), undefined, Infinity)
 }
 
@@ -70,7 +70,7 @@ export function send(ctx: ProxyContext): void {
     scheduleTick(ctx)
   }
   if (leader === undefined) return searchReplicas(ctx)
-  numberWrites(ctx)
+  assignWriteNumbers(ctx)
   if (pending.size > 0 && state.session === 0) {
     if (state.isOpening) return
     state.isOpening = true
@@ -89,7 +89,7 @@ export function sendStaleReads({ reading, contacts }: ProxyState): void {
   }
 }
 /** Gives numbers to the writes of the backlog for which the window has room. */
-function numberWrites(ctx: ProxyContext): void {
+function assignWriteNumbers(ctx: ProxyContext): void {
   const { state } = ctx
   const { backlog, pending } = state
   for (const call of backlog) {
@@ -168,7 +168,7 @@ export function hasUnsentStaleRead({ reading }: ProxyState): boolean {
 /** Moves stale reads that have waited too long to the next replica, as the previous one may be unreachable. */
 export function retryStaleReads({ reading }: ProxyState, now: number): void {
   for (const read of reading.values()) {
-    if (!read.isStale || now - read.startedAt <= LEADER_INQUIRY_MS * (read.tries + 1)) continue
+    if (!read.isStale || now - read.startedAt <= LEADER_SILENCE_TIMEOUT_MS * (read.tries + 1)) continue
     read.tries++
     read.isSent = false
   }

@@ -84,7 +84,8 @@ export class ClientRequests {
     keys: readonly NumberedKey[] = NO_KEYS,
   ): void {
     const { checked, machine } = this.#deps
-    if (machine.actor.missingInit !== undefined) machine.findInit(commands.filter(command => command !== undefined))
+    if (machine.actor.missingInit !== undefined)
+      machine.recoverInitFromCommands(commands.filter(command => command !== undefined))
     const { missingInit } = machine.actor
     let next = 0
     let isWaiting = false

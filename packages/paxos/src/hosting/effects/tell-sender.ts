@@ -141,7 +141,7 @@ export class TellSender {
       if (result.status === 'fulfilled') return []
       const error = result.reason as Error
       const item = tells[at]!
-      if (isPersistent(item.to)) return this.#mustResendToStore(item, error) ? [{ one: item, error }] : []
+      if (isPersistent(item.to)) return this.#mustResendToPersistentActor(item, error) ? [{ one: item, error }] : []
       if (!(error instanceof NodeLost || error instanceof ThreadLost)) return [{ one: item, error }]
       // the target actor was lost and may have handled the tell; its replacement cannot detect a duplicate, so do not
       // resend
@@ -151,7 +151,7 @@ export class TellSender {
     })
   }
   /** A persistent receiver knows a repeat. One that has refused the tell, or cannot run it, must not hold up the queue. */
-  #mustResendToStore({ to, tell }: Addressed, error: Error): boolean {
+  #mustResendToPersistentActor({ to, tell }: Addressed, error: Error): boolean {
     const hasStopped = error instanceof ActorStopped && error.cause === undefined
     if (hasStopped || TRANSIENT_ERRORS.some(kind => error instanceof kind && error.ran !== 'yes')) return true
     const { ran = 'unknown' } = error as Partial<TroupeError>

@@ -13,7 +13,7 @@ import type { Sealed } from '@troupe/actors/hosting'
 import type { Machine } from '../../log/state-machine.ts'
 import { Budget } from './budget.ts'
 import type { Checksum } from './command.ts'
-import { FILL_TURN, type GroupMachine } from './machine.ts'
+import { FILL_DEFAULTS_TURN_NAME, type GroupMachine } from './machine.ts'
 import { ReportQueue } from '../effects/reports.ts'
 
 /** Why a replica's state differs from the group's. A snapshot must cover `slot` to repair it. */
@@ -70,9 +70,9 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   /** Tells whether this replica leads, and is applying what earlier leaders have proposed. */
   isTakingOver = (): boolean => false
   /** True from filling in the defaults of added fields until the guard has taken a snapshot of the result. */
-  hasFilled = false
+  hasUnsnapshottedDefaults = false
   /** The `fill` that precedes an entry, by this leader's choice or by a checksum. */
-  #earlyFill: Checksum['fill'] = undefined
+  #defaultsBeforeEntry: Checksum['fill'] = undefined
   readonly reports = new ReportQueue(() => this.isAuthor)
   /**
    * Why the leader could not snapshot the state, as reported by a checksum after the last snapshot. Quoted when the
@@ -134,8 +134,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#slot = at.slot
     // this code could not load the state, so return the command as a placeholder reply, which never leaves the replica
     if (this.divergence?.kind === 'unreadable') return command
-    if (this.#mustFillDefaultsEarly()) this.#earlyFill = [at.slot, this.#group.sealFill()]
-    if (this.#earlyFill?.[0] === at.slot) this.#group.apply(this.#earlyFill[1], at)
+    if (this.#mustFillDefaultsEarly()) this.#defaultsBeforeEntry = [at.slot, this.#group.encodeFillDefaultsCommand()]
+    if (this.#defaultsBeforeEntry?.[0] === at.slot) this.#group.apply(this.#defaultsBeforeEntry[1], at)
     const reply = this.#timed.apply(command, at)
     if (this.#group.logged.length > 0 && !this.isAuthor && this.reports.wasReported(at.slot)) this.#group.logged = []
     if (this.#expected.length > 0) this.#verify()
@@ -144,12 +144,12 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   /** A call that a lost leader has left in the log precedes the next leader's `fill`, and would compute with undefined. */
   #mustFillDefaultsEarly(): boolean {
     if (this.#group.actor.missingDefaults.length === 0 || this.divergence !== undefined) return false
-    return this.#expected.length === 0 && this.#earlyFill?.[0] !== this.#slot && this.isTakingOver()
+    return this.#expected.length === 0 && this.#defaultsBeforeEntry?.[0] !== this.#slot && this.isTakingOver()
   }
   /**
    * At a takeover without the init, discards the results of calls that ran before new state fields had their defaults.
    */
-  rejectUnfilledTurns(): void {
+  discardResultsWithoutDefaults(): void {
     if (this.#group.actor.missingInit === undefined || this.isVerified || this.divergence !== undefined) return
     const reason =
       'state() has gained a field, and calls of the old code are unfinished. Start that code, and end it with close()'
@@ -204,7 +204,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#turns = []
     this.#from = slot + 1
     this.#expected = this.#expected.filter(({ to }) => to > slot)
-    this.#earlyFill = this.#expected.find(({ fill }) => fill !== undefined)?.fill
+    this.#defaultsBeforeEntry = this.#expected.find(({ fill }) => fill !== undefined)?.fill
     this.unstorable = this.#expected.findLast(({ unstorable }) => unstorable !== undefined)?.unstorable
     this.#stateHash = undefined
     this.#unhashed.clear()
@@ -213,7 +213,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #noteTurn(handler: string, hash: number): void {
     const slot = (this.lastTurn = this.#slot)
     this.#stateHash = undefined
-    if (handler === FILL_TURN) this.hasFilled = true
+    if (handler === FILL_DEFAULTS_TURN_NAME) this.hasUnsnapshottedDefaults = true
     if (this.divergence !== undefined) return
     if (this.isAuthor) this.#trusted = slot
     if (this.#turns.length >= MAX_UNCHECKED_TURNS && this.#turns.at(-1)!.slot < slot) this.#dropTurns(slot - 1)
@@ -266,7 +266,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
       handlers,
       version: this.#group.version,
       ...(unstorable !== undefined && { unstorable }),
-      ...(this.#earlyFill !== undefined && this.#earlyFill[0] >= from && { fill: this.#earlyFill }),
+      ...(this.#defaultsBeforeEntry !== undefined &&
+        this.#defaultsBeforeEntry[0] >= from && { fill: this.#defaultsBeforeEntry }),
     }
     const since = this.#now()
     if (!(isFinal || this.#hasNewHandler || this.#hashing.allows(since))) return checksum
@@ -324,7 +325,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.reports.markReported(checksum.to)
     if (checksum.to <= this.#restored) return
     this.unstorable = checksum.unstorable ?? this.unstorable
-    this.#earlyFill = checksum.fill ?? this.#earlyFill
+    this.#defaultsBeforeEntry = checksum.fill ?? this.#defaultsBeforeEntry
     const expected = this.#expected
     expected.splice(expected.findLastIndex(({ to }) => to <= checksum.to) + 1, 0, checksum)
     if (expected.length > MAX_EXPECTED_CHECKSUMS && this.divergence !== undefined) expected.shift()

@@ -3,7 +3,7 @@
 // Invariant: a refusal names a remedy that works for its cause, and never blames code that reproduced its answers.
 import type { Divergence } from './checked-machine.ts'
 
-const NOT_DETERMINISTIC = 'randomBytes(), performance.now(), or a readonly handler that changes the state'
+const NONDETERMINISM_EXAMPLES = 'randomBytes(), performance.now(), or a readonly handler that changes the state'
 
 const MAKE_STORABLE = 'register a codec for the class, or give the behavior snapshot and restore'
 
@@ -27,7 +27,7 @@ export function refusalText(group: string, divergence: Divergence, version: numb
   return [
     refusal,
     `If the code has changed: ${restart}`,
-    `If a handler is not deterministic (${NOT_DETERMINISTIC}): correct it, and open the group once with replicated(…, { acceptReplay: true }), which keeps the replayed state.`,
+    `If a handler is not deterministic (${NONDETERMINISM_EXAMPLES}): correct it, and open the group once with replicated(…, { acceptReplay: true }), which keeps the replayed state.`,
   ].join(' ')
 }
 
@@ -38,7 +38,7 @@ export function repairText(group: string, member: string, divergence: Divergence
     return `${group}: the replica ${member} cannot open the group's state: ${divergence.reason}. ${meanwhile}`
   const why =
     divergence.version === version
-      ? `Either the replicas run different code, or a handler is not deterministic (${NOT_DETERMINISTIC})`
+      ? `Either the replicas run different code, or a handler is not deterministic (${NONDETERMINISM_EXAMPLES})`
       : `It runs version ${version}, and version ${divergence.version} has answered`
   return `${group}: on the replica ${member}, ${causeOf(divergence)}. ${why}. ${meanwhile}`
 }

@@ -65,7 +65,7 @@ const DEFERRED_REPLY_RETENTION_MS = 3_600_000
  */
 const TELLS_SKIPPED = 2 ** 32
 /** The name under which checksums list an entry that fills in defaults. */
-export const FILL_TURN = '~fill'
+export const FILL_DEFAULTS_TURN_NAME = '~fill'
 
 export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly #make: () => RecordedActor
@@ -74,7 +74,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   #hasBegun = false
   #key = ''
   /** The init of the latest spawn. It outlasts a snapshot without one, as replicas of 0.8.0 send. */
-  #offered: { readonly init: unknown } | undefined = undefined
+  #latestSpawnInit: { readonly init: unknown } | undefined = undefined
   outgoing: Outgoing[] = []
   #lastOutgoingNumber = 0
   /** A counter that grows with each change to the set of watched actors. */
@@ -146,7 +146,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     return this.#actor.seal(value)
   }
   /** Returns the command that gives the fields which the state lacks their defaults. */
-  sealFill(): Sealed {
+  encodeFillDefaultsCommand(): Sealed {
     return this.seal(['fill', this.#actor.missingDefaults])
   }
   /** Returns the command that puts a checksum into the log. */
@@ -225,7 +225,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         return 'error' in answer ? answer : { value: true }
       }
       case 'fill':
-        this.onTurn?.(FILL_TURN, command[1].length)
+        this.onTurn?.(FILL_DEFAULTS_TURN_NAME, command[1].length)
         this.#actor.fill(command[1])
         return { value: undefined }
       case 'key':
@@ -270,7 +270,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     }
   }
   /** If the snapshot had no init, takes it from a spawn among these commands. A rolling restart may bring no new one. */
-  findInit(commands: readonly Sealed[]): void {
+  recoverInitFromCommands(commands: readonly Sealed[]): void {
     for (const sealed of commands) {
       if (!this.#hasBegun || this.#actor.hasInit) return
       const command = this.read(sealed)
@@ -278,7 +278,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     }
   }
   #offerInit(init: unknown): void {
-    this.#offered = { init }
+    this.#latestSpawnInit = { init }
     this.#actor.offerInit(init)
   }
   #resetActor(key: string): void {
@@ -378,7 +378,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     this.#setKey(snapshot.key ?? '')
     this.#hasBegun = snapshot.hasBegun
     if (snapshot.hasBegun) this.#actor.restore(snapshot.actor, snapshot.version)
-    if (snapshot.hasBegun && this.#offered !== undefined) this.#actor.offerInit(this.#offered.init)
+    if (snapshot.hasBegun && this.#latestSpawnInit !== undefined) this.#actor.offerInit(this.#latestSpawnInit.init)
     this.#at = snapshot.at ?? this.#at
     this.logged = []
     this.outgoing = this.#open(snapshot.outgoing) as Outgoing[]

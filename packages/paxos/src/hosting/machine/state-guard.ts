@@ -131,7 +131,7 @@ export class StateGuard {
   /** Proposes or schedules a checksum after the replica's steps. `isAlone` is true for a sole voter. */
   afterStep(now: number, isAlone: boolean): void {
     const { replica, checked } = this.#deps
-    if (checked.isTakingOver() && !replica.isCatchingUp) checked.rejectUnfilledTurns()
+    if (checked.isTakingOver() && !replica.isCatchingUp) checked.discardResultsWithoutDefaults()
     checked.isAuthor = replica.isLeading && !replica.isCatchingUp && checked.divergence === undefined
     this.#snapshots.noteProgress(checked.lastTurn, now)
     if (checked.isVerified || checked.divergence !== undefined) this.#unverifiedSince = Infinity
@@ -146,10 +146,10 @@ export class StateGuard {
    * Takes a snapshot after a `fill`, which 0.8.0 cannot apply. A leader also sends it to the others, so that replicas of
    * 0.8.0 have the state even if it is lost next.
    */
-  snapshotFill(): Effects {
+  snapshotAfterFillingDefaults(): Effects {
     const { checked } = this.#deps
-    if (!checked.hasFilled || !checked.isVerified) return []
-    checked.hasFilled = false
+    if (!checked.hasUnsnapshottedDefaults || !checked.isVerified) return []
+    checked.hasUnsnapshottedDefaults = false
     const effects = this.#snapshots.take()
     return checked.isAuthor ? [...effects, ...this.repair.handOver(true)] : effects
   }

@@ -75,26 +75,26 @@ function checkStarted(results: readonly PromiseSettledResult<void>[], vacancies:
   if (failed.length > 0 && (failed.length + vacancies) * 2 >= of) throw failed[0]!
 }
 
-const syncLists = (ctx: Pick<Context, 'lookup'>, nodes: readonly string[]): Promise<DataNodeSync> =>
+const syncDataNodeLists = (ctx: Pick<Context, 'lookup'>, nodes: readonly string[]): Promise<DataNodeSync> =>
   DataNodeSync.of(nodes, (node, update) => updateNode(ctx, node, update))
-/** Like `syncLists` on all nodes, but skips those that fail. Their monitors bring them up to date later. */
+/** Like `syncDataNodeLists` on all nodes, but skips those that fail. Their monitors bring them up to date later. */
 const syncReachable = (ctx: Founder): Promise<DataNodeSync> =>
   DataNodeSync.of(nodesOf(ctx), (node, update) => updateNode(ctx, node, update).catch(() => undefined))
 /** Records that a group may exist on these nodes alone. */
 const noteMajority = (disks: DataNodeSync, nodes: readonly string[]): Promise<void> =>
   disks.publish({ ...NO_DATA_NODES, majorities: [nodes] })
 
-interface FoundingNodes {
+interface NewGroupNodes {
   readonly present: readonly string[]
   readonly absent: readonly string[]
 }
 /** Returns the nodes of a new group. Throws if too few are `up`, or the group may exist on others. */
-export async function planFounding(
+export async function chooseNodesForNewGroup(
   ctx: Pick<Context, 'lookup'>,
   spec: GroupSpec,
   up: readonly string[],
-): Promise<FoundingNodes & { readonly disks: DataNodeSync }> {
-  const disks = await syncLists(ctx, spec.isDurable ? up : [])
+): Promise<NewGroupNodes & { readonly disks: DataNodeSync }> {
+  const disks = await syncDataNodeLists(ctx, spec.isDurable ? up : [])
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
   const roles = new Set([...disks.answers.values()].map(({ recovery }) => recovery))
   const chosen = chooseFounders(spec, {
@@ -112,8 +112,8 @@ async function chooseNodes(
   ctx: Founder,
   spec: GroupSpec,
   up: readonly string[],
-): Promise<FoundingNodes & { readonly generation: number }> {
-  const { present, absent, disks } = await planFounding(ctx, spec, up)
+): Promise<NewGroupNodes & { readonly generation: number }> {
+  const { present, absent, disks } = await chooseNodesForNewGroup(ctx, spec, up)
   await disks.enlist([...present.filter(node => disks.answers.has(node)), ...absent], spec.replicas)
   if (absent.length > 0) await noteMajority(disks, present)
   return { present, absent, generation: latestGeneration(disks.deletions) }
@@ -163,7 +163,7 @@ async function surelyUnstarted(
   const up = missing.filter(member => nodesOf(ctx).includes(nodeOf(member)))
   // only a disk shows whether it replaces a lost one
   if (!spec.isDurable) return up.length === missing.length ? missing : []
-  const disks = await syncLists(ctx, nodesOf(ctx))
+  const disks = await syncDataNodeLists(ctx, nodesOf(ctx))
   const doubtful = doubtfulNodes(disks, spec.founders.length)
   if (doubtful.length >= resolveQuorums(spec.founders, spec.options.quorums).accept) return []
   return up.filter(member => !doubtful.includes(nodeOf(member)))
