@@ -7,7 +7,7 @@
 import { InvalidCall } from './refusal.ts'
 
 /** For each type of option, the text that completes "it must be" in an error message. */
-const WANTED = {
+const OPTION_TYPE_TEXTS = {
   any: 'anything',
   boolean: 'true or false',
   string: 'a string',
@@ -24,9 +24,9 @@ const WANTED = {
 }
 
 /** A kind of value, or a list of the valid values. Each kind of number allows Infinity. */
-type Rule = keyof typeof WANTED | readonly unknown[]
+type OptionRule = keyof typeof OPTION_TYPE_TEXTS | readonly unknown[]
 /** A rule for each option. Inherited rules apply too, but messages do not list them. */
-export type OptionRules<Options> = { readonly [Name in Exclude<keyof Options, `~${string}`>]-?: Rule }
+export type OptionRules<Options> = { readonly [Name in Exclude<keyof Options, `~${string}`>]-?: OptionRule }
 
 /**
  * Throws InvalidCall for an unknown or invalid option: `checkOptions('stop', options, { drain: 'boolean' })`. Given a
@@ -39,24 +39,24 @@ export function checkOptions<Options extends object>(
 ): void {
   if (typeof options !== 'object' || options === null || Array.isArray(options) || options instanceof Promise)
     throw new InvalidCall(
-      `${call}: pass an object with ${namesIn(rules).join(', ')}, and not ${describeValue(options)}`,
+      `${call}: pass an object with ${optionNamesIn(rules).join(', ')}, and not ${describeValue(options)}`,
     )
   const isList = Array.isArray(rules)
   for (const name in options) {
     const value: unknown = options[name]
     if (value === undefined || name[0] === '~' || (isList && rules.includes(name))) continue
-    const rule = isList ? undefined : (rules as Record<string, Rule>)[name]
+    const rule = isList ? undefined : (rules as Record<string, OptionRule>)[name]
     if (typeof rule === 'string') {
-      if (!isOfKind(value, rule)) throw invalidOption(call, name, value, WANTED[rule])
+      if (!isOfOptionType(value, rule)) throw invalidOption(call, name, value, OPTION_TYPE_TEXTS[rule])
     } else if (!Array.isArray(rule)) {
-      throw unknownOption(call, name, namesIn(rules))
+      throw unknownOption(call, name, optionNamesIn(rules))
     } else if (!rule.includes(value)) {
       throw invalidOption(call, name, value, `one of ${rule.join(', ')}`)
     }
   }
 }
 
-function isOfKind(value: unknown, kind: keyof typeof WANTED): boolean {
+function isOfOptionType(value: unknown, kind: keyof typeof OPTION_TYPE_TEXTS): boolean {
   switch (kind) {
     case 'any':
       return true
@@ -85,7 +85,7 @@ function isOfKind(value: unknown, kind: keyof typeof WANTED): boolean {
   }
 }
 
-const namesIn = (rules: object): readonly string[] => (Array.isArray(rules) ? rules : Object.keys(rules))
+const optionNamesIn = (rules: object): readonly string[] => (Array.isArray(rules) ? rules : Object.keys(rules))
 
 /** Builds the error for an invalid option. `wanted` completes the sentence "it must be". */
 export function invalidOption(call: string, name: string, value: unknown, wanted: string): InvalidCall {
@@ -95,13 +95,13 @@ export function invalidOption(call: string, name: string, value: unknown, wanted
 function unknownOption(call: string, name: string, known: readonly string[]): InvalidCall {
   if (name === 'aborted' && known.includes('signal'))
     return new InvalidCall(`${call}: pass the signal as an option: { signal }`)
-  const meant = nearest(name, known)
+  const meant = nearestKnownName(name, known)
   const hint = meant === undefined ? '' : ` (did you mean '${meant}'?)`
   return new InvalidCall(`${call}: there is no option '${name}'${hint}; there are ${known.join(', ') || 'none'}`)
 }
 
 /** Returns the known name that is the fewest edits away, unless more than half of it would have to change. */
-function nearest(name: string, known: readonly string[]): string | undefined {
+function nearestKnownName(name: string, known: readonly string[]): string | undefined {
   const candidates = known.flatMap(other => {
     const [a, b] = [name.toLowerCase(), other.toLowerCase()]
     // A missing or added prefix or suffix, as in `maxMoves` for `moves`, ranks between one edit and two.

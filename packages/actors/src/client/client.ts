@@ -6,7 +6,7 @@
 // - One client's tells to an actor arrive in order, and its later asks arrive after them.
 // - Arguments are encoded at the moment of the call.
 // - A queued tell does not time out while the tells ahead of it make progress.
-import { type CallBody, encodeArguments, call, pathBelow, pathOfKey, queryOf } from './call.ts'
+import { type CallBody, encodeArguments, call, appendToActorPath, pathOfKey, queryOf } from './call.ts'
 import { checkOptions } from './check-options.ts'
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
@@ -74,7 +74,7 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
   const ask = async (name: string, body: CallBody): Promise<unknown> => {
     const calledAt = performance.now()
     await tells.get(path)
-    return call(requests, pathBelow(path, name), body, options, calledAt)
+    return call(requests, appendToActorPath(path, name), body, options, calledAt)
   }
   const state: CallOptions['state'] = (...args) => {
     try {
@@ -84,7 +84,7 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
     }
   }
   const follow = (of: string, onData: (data: unknown) => void, missed: (isAtLogin: boolean) => void): Stop =>
-    feeds.follow(pathBelow(path, of), { onData, missed, problem, state }, options.signal)
+    feeds.follow(appendToActorPath(path, of), { onData, missed, problem, state }, options.signal)
   return {
     '~target': [requests, path, options] satisfies Target,
     at: (key: string) => remote(deps, pathOfKey(path, key), options),
@@ -113,8 +113,9 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
       follow(args.length === 0 && !path.includes('?') ? read : `${read}?${queryOf(args)}`, listener, () => {}),
     on(event: string, listener: (data: unknown) => void, following: FollowOptions = {}) {
       checkOptions('on', following, { past: 'whole', missed: 'function' })
-      const { missed = () => problem(failure('missed', `events of ${pathBelow(path, event)} may be missing`)) } =
-        following
+      const {
+        missed = () => problem(failure('missed', `events of ${appendToActorPath(path, event)} may be missing`)),
+      } = following
       const { '~restart': restart = missed } = options as HookOptions
       return follow(`${event}?past=${following.past ?? 0}`, listener, isAtLogin => (isAtLogin ? restart() : missed()))
     },
@@ -133,7 +134,7 @@ function tellInOrder(
   const before = tells.get(path) ?? Promise.resolve(calledAt)
   const arrived = before.then(async progress => {
     try {
-      await call(requests, pathBelow(path, `${name}?tell`), body, options, Math.max(calledAt, progress))
+      await call(requests, appendToActorPath(path, `${name}?tell`), body, options, Math.max(calledAt, progress))
       return performance.now()
     } catch (error) {
       options.problem!(error as Error)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { simulatedFolders } from './simulated-folders.ts'
 
 /** Returns true if there is, or was, a store in this folder. */
-export function hasFolder(path: string): boolean {
+export function hasStoreFolder(path: string): boolean {
   return simulatedFolders.at(path)?.paths.includes(path) ?? existsSync(path)
 }
 

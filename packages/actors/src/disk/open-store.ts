@@ -7,7 +7,7 @@ import { simulatedFolders } from './simulated-folders.ts'
 import { Store, type StoreOptions } from './store.ts'
 
 /** A simulated disk copies a file at each write, so its files are small. */
-const SIMULATED_FILES: StoreOptions = { segment: 32_768 }
+const SIMULATED_STORE_OPTIONS: StoreOptions = { segment: 32_768 }
 
 /** The constructor of `Store`, or of a subclass that interprets the stored data. */
 export type StoreKind<S extends Store> = new (disk: Disk, options: StoreOptions, closed: () => void) => S
@@ -33,7 +33,7 @@ export async function openStore<S extends Store = Store>(
   }
   try {
     const store = simulated
-      ? new kind(simulated.disk, SIMULATED_FILES, release)
+      ? new kind(simulated.disk, SIMULATED_STORE_OPTIONS, release)
       : new kind((disk = new NodeDisk(directory)), options, release)
     await store.sync()
     return store

@@ -59,7 +59,7 @@ export class Segments {
         'failed',
         'none of its files begins as one of a store: this is another directory, or all is damaged',
       )
-    this.#identity = known ?? { id: newId(disk), mark: (disk.randomBytes ?? randomBytes)(4).readUInt32LE() }
+    this.#identity = known ?? { id: newStoreId(disk), mark: (disk.randomBytes ?? randomBytes)(4).readUInt32LE() }
     this.replay()
   }
   get id(): string {
@@ -158,7 +158,7 @@ export class Segments {
     this.isClosed = true
     // A replica whose records are all lost must not rejoin as if it had never voted. Member names contain the store's
     // id, so a new id makes it a new member.
-    this.#identity = { ...this.#identity, id: newId(this.#disk) }
+    this.#identity = { ...this.#identity, id: newStoreId(this.#disk) }
     this.#isIdentityStored = false
   }
   /** Records an unreadable stretch after the segment's last readable batch. */
@@ -187,7 +187,7 @@ export class Segments {
 }
 
 const isCommitMarker = ({ isComplete, records }: Batch): boolean => !isComplete && records.length === 0
-const newId = (disk: Disk): string => (disk.randomBytes ?? randomBytes)(8).toString('hex')
+const newStoreId = (disk: Disk): string => (disk.randomBytes ?? randomBytes)(8).toString('hex')
 const nameOf = (number: number): string => `${String(number).padStart(10, '0')}.log`
 const segment = (number: number, file: DiskFile): Segment => ({ number, file, size: file.size })
 

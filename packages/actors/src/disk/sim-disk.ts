@@ -7,25 +7,25 @@ interface Random {
   below(end: number): number
 }
 
-const SECTOR = 512
+const SECTOR_BYTES = 512
 
-interface Write {
+interface FileWrite {
   readonly at: number
   readonly bytes: Uint8Array
 }
 class SimFile {
   /** The content that survives a power cut. Parts of `unsynced` may survive too. */
   synced: Uint8Array = new Uint8Array()
-  unsynced: Write[] = []
+  unsynced: FileWrite[] = []
   now: Uint8Array = new Uint8Array()
   /** True once the file's directory entry is durable. */
   isNamed = false
 
-  patch(write: Write): void {
-    this.now = patched(this.now, write)
+  patch(write: FileWrite): void {
+    this.now = withWriteApplied(this.now, write)
   }
-  sync(write: Write): void {
-    this.synced = patched(this.synced, write)
+  sync(write: FileWrite): void {
+    this.synced = withWriteApplied(this.synced, write)
   }
 }
 
@@ -35,8 +35,8 @@ export class SimDisk implements Disk {
   later: (run: () => void) => void
   randomBytes?: (size: number) => Buffer
   protected files: Map<string, SimFile> = new Map<string, SimFile>()
-  #removed = new Map<string, SimFile>()
-  #life = 0
+  #removedFiles = new Map<string, SimFile>()
+  #incarnation = 0
   /** The most bytes that all files together may have. */
   capacity: number = Infinity
   /** While true, syncs fail. */
@@ -60,23 +60,23 @@ export class SimDisk implements Disk {
     const file = this.files.get(name)
     if (file === undefined) return
     this.files.delete(name)
-    this.#removed.set(name, file)
+    this.#removedFiles.set(name, file)
   }
   whenQuiet(run: () => void): void {
-    const life = this.#life
-    this.later(() => life === this.#life && run())
+    const life = this.#incarnation
+    this.later(() => life === this.#incarnation && run())
   }
   open(name: string): DiskFile {
     const file = this.files.get(name) ?? new SimFile()
     this.files.set(name, file)
-    const life = this.#life
+    const life = this.#incarnation
     const write: DiskFile['write'] = (chunks, at, isSynced, done) => {
-      if (life !== this.#life) return
+      if (life !== this.#incarnation) return
       const error = this.#write(file, Buffer.concat(chunks), at)
       // A real disk may report at once that it is full.
       if (error !== undefined && this.#random.unit() < 0.5) return done(error)
       this.later(() => {
-        if (life !== this.#life) return
+        if (life !== this.#incarnation) return
         if (error === undefined && isSynced) this.#sync(file)
         done(error ?? (isSynced && this.isFailing ? new Error('EIO: the disk has failed') : undefined))
       })
@@ -115,22 +115,22 @@ export class SimDisk implements Disk {
     this.syncs++
     for (const write of unsynced) file.sync(write)
     file.isNamed = true
-    this.#removed.clear()
+    this.#removedFiles.clear()
   }
 
   /** Ends the use of all open files. A power cut also loses unsynced data. */
   crash(isPowerCut: boolean): void {
-    this.#life++
+    this.#incarnation++
     if (!isPowerCut) return
-    for (const [name, file] of this.#removed)
+    for (const [name, file] of this.#removedFiles)
       if (!this.files.has(name) && this.#random.unit() < 0.5) this.files.set(name, file)
-    this.#removed.clear()
+    this.#removedFiles.clear()
     for (const [name, file] of this.files) {
       if (!file.isNamed && this.#random.unit() < 0.5) this.files.delete(name)
       for (const { at, bytes } of file.unsynced) {
         const end = this.#random.unit() < 0.3 ? bytes.length : this.#random.below(bytes.length + 1)
-        for (let from = 0; from < end; from += SECTOR) {
-          const piece = bytes.subarray(from, Math.min(end, from + SECTOR))
+        for (let from = 0; from < end; from += SECTOR_BYTES) {
+          const piece = bytes.subarray(from, Math.min(end, from + SECTOR_BYTES))
           if (this.#random.unit() < 0.9) file.sync({ at: at + from, bytes: piece })
         }
       }
@@ -147,7 +147,7 @@ export class SimDisk implements Disk {
   }
   /** Replaces all files with those of `copy`. No store may have the disk open. */
   restore(copy: ReadonlyMap<string, Uint8Array>): void {
-    this.#removed.clear()
+    this.#removedFiles.clear()
     this.files = new Map(
       [...copy].map(([name, bytes]) => [
         name,
@@ -158,7 +158,7 @@ export class SimDisk implements Disk {
   }
 }
 
-function patched(bytes: Uint8Array, { at, bytes: piece }: Write): Uint8Array {
+function withWriteApplied(bytes: Uint8Array, { at, bytes: piece }: FileWrite): Uint8Array {
   const all = new Uint8Array(Math.max(bytes.length, piece.length === 0 ? 0 : at + piece.length))
   all.set(bytes)
   all.set(piece, at)

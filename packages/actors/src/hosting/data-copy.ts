@@ -45,11 +45,11 @@ interface State {
 }
 
 /** The `path` of an omitted store in PostgreSQL. */
-export const POSTGRES = 'PostgreSQL'
+export const OMITTED_POSTGRES_PATH = 'PostgreSQL'
 const CHUNK_BYTES = 2 ** 20
 const DEADLINE_MS = 60_000
-export const FOREIGN_FILE = 'this is not a store of Troupe'
-const WITHOUT_STORES = 'the program of this node imports no package with a store'
+export const FOREIGN_FILE_REASON = 'this is not a store of Troupe'
+const NO_STORE_PACKAGE_REASON = 'the program of this node imports no package with a store'
 
 const dataReader = behavior(import.meta, {
   name: 'reader of a data folder',
@@ -114,7 +114,7 @@ export async function copyDataDirs(by: Sends, folder: string, except: readonly s
 
 /** True if an omitted path has data of actors. A node that is not up has none once it is decommissioned. */
 export async function hasActorData(by: Sends, { path, why }: DataCopy['omitted'][number]): Promise<boolean> {
-  if (why === FOREIGN_FILE || why === WITHOUT_STORES) return false
+  if (why === FOREIGN_FILE_REASON || why === NO_STORE_PACKAGE_REASON) return false
   if (!why.startsWith('this node is ')) return true
   // A host that cannot count its data is assumed to have some at the omitted path.
   const counts = [...dataHosts.values()].map(host => host.checkDecommission(by, path).catch(() => 0))
@@ -126,7 +126,7 @@ function omittedDatabase(by: Sends): DataCopy['omitted'] {
   const { store, simulated } = receiver(by).core.platform
   if (store === undefined || simulated !== undefined) return []
   const why = 'this is the store of the persistent actors: call system.backup on a node that has it'
-  if (store.file === undefined) return [{ path: POSTGRES, why }]
+  if (store.file === undefined) return [{ path: OMITTED_POSTGRES_PATH, why }]
   return exists(store.file) ? [{ path: store.file, why }] : []
 }
 
@@ -139,7 +139,7 @@ async function copyNode(by: Sends, site: Site, folder: string, except: readonly 
   try {
     reader = await spawnRoot(by, dataReader, undefined, { on: { node: name }, pinned: true })
   } catch (error) {
-    if (error instanceof BehaviorUnavailable) return skipped(WITHOUT_STORES)
+    if (error instanceof BehaviorUnavailable) return skipped(NO_STORE_PACKAGE_REASON)
     throw error
   }
   try {
@@ -164,7 +164,7 @@ async function copyFrom(
     await writeWithin(target, `${store}/lock`, () => new Uint8Array())
   }
   for (const [file, bytes] of listing.files) await writeWithin(target, file, at => bytes.subarray(at))
-  const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: FOREIGN_FILE }))
+  const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: FOREIGN_FILE_REASON }))
   return {
     nodes: [node],
     stores: stores.map(store => `${node}/${store}`),

@@ -87,7 +87,7 @@ export function stopAsIdle(ctx: Sends): void {
 /**
  * Returns the getters and prototypes that copying the caller's state would lose. Send both together, for `withShape`.
  */
-export function shapeOfOwnState(ctx: Sends): StateShape | undefined {
+export function shapeOfCallerState(ctx: Sends): StateShape | undefined {
   return shapeOfState(receiver(ctx).cell!)
 }
 

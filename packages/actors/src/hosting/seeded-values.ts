@@ -6,17 +6,17 @@
 import type { ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
 
 /** The clock gains 1 ms for this many reads, so that a loop that waits for the next millisecond ends. */
-const READS_PER_MS = 10_000
+const CLOCK_READS_PER_MS = 10_000
 /** The number of hexadecimal digits that fill the 52 bits of a double's fraction. */
-const FRACTION_DIGITS = 13
+const FRACTION_HEX_DIGITS = 13
 
 export class SeededValues implements ReplayedValues {
   readonly #globals: ReplayedGlobals
   readonly #time: number
   readonly #seed: () => string
-  #reads = 0
-  #numbers = 0
-  #ids = 0
+  #clockReadCount = 0
+  #randomNumberCount = 0
+  #uuidCount = 0
 
   /** `seed` is called only if the turn draws a number or an id. */
   constructor(globals: ReplayedGlobals, time: number, seed: () => string) {
@@ -26,17 +26,17 @@ export class SeededValues implements ReplayedValues {
   }
 
   now(): number {
-    return Math.floor(this.#time) + Math.floor(this.#reads++ / READS_PER_MS)
+    return Math.floor(this.#time) + Math.floor(this.#clockReadCount++ / CLOCK_READS_PER_MS)
   }
 
   random(): number {
-    const digits = this.#globals.hash(`${this.#seed()} number ${this.#numbers++}`)
-    return Number.parseInt(digits.slice(0, FRACTION_DIGITS), 16) / 16 ** FRACTION_DIGITS
+    const digits = this.#globals.hash(`${this.#seed()} number ${this.#randomNumberCount++}`)
+    return Number.parseInt(digits.slice(0, FRACTION_HEX_DIGITS), 16) / 16 ** FRACTION_HEX_DIGITS
   }
 
   /** A UUID of version 4. */
   uuid(): string {
-    const digits = this.#globals.hash(`${this.#seed()} id ${this.#ids++}`)
+    const digits = this.#globals.hash(`${this.#seed()} id ${this.#uuidCount++}`)
     const variant = '89ab'[Number.parseInt(digits.at(-1)!, 16) % 4]!
     return digits.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, `$1-$2-4$3-${variant}$4-$5`)
   }

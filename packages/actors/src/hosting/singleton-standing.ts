@@ -5,25 +5,25 @@ import type { AnyBehavior } from '../api/behavior.ts'
 import { type BehaviorValue, persistence } from '../core/behaviors/definition.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { exists } from '../disk/copied-files.ts'
-import type { SingletonStanding } from '../store/singleton-locks.ts'
+import type { SingletonLockStatus } from '../store/singleton-locks.ts'
 import { receiver, type Sends } from './host.ts'
 
-const ANSWER_TIMEOUT_MS = 500
+const STORE_ANSWER_TIMEOUT_MS = 500
 
 /** Returns undefined if no other process can have this one's store. Otherwise call it every second. */
-export function singletonStanding(by: Sends, name: string): Promise<SingletonStanding | undefined> | undefined {
+export function querySingletonLock(by: Sends, name: string): Promise<SingletonLockStatus | undefined> | undefined {
   const { core } = receiver(by)
   const { store, node } = core.platform
   if (store === undefined || store.isExclusive === true) return undefined
   if (store.isInDataDir && (node !== undefined || !exists(store.file!))) return undefined
   // The store's health reports a failure.
-  const answer = store.call('singleton', [name]).catch(() => undefined) as Promise<SingletonStanding | undefined>
-  return withTimeout(core, ANSWER_TIMEOUT_MS, answer)
+  const answer = store.call('singleton', [name]).catch(() => undefined) as Promise<SingletonLockStatus | undefined>
+  return withTimeout(core, STORE_ANSWER_TIMEOUT_MS, answer)
 }
 
 /** True if even a call must not start the singleton without the lock. Stored state alone is safe under its key's lock. */
 export function needsSingletonLock(by: Sends, behavior: AnyBehavior, name: string): boolean {
   const host = (behavior as unknown as BehaviorValue)[persistence]
   if (host !== undefined && host.usersBehavior()?.started === undefined) return false
-  return singletonStanding(by, name) !== undefined
+  return querySingletonLock(by, name) !== undefined
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { clip, readStored, shownText, valueText, withoutLogins } from './value-text.ts'
+import { clip, decodeStoredJson, shownText, valueText, withoutLogins } from './value-text.ts'
 
 describe('valueText', () => {
   test('writes values as JavaScript', () => {
@@ -66,5 +66,5 @@ test.each([
   ['{"$codec":["Money",{"cents":{"$bigint":"5"}}]}', 'Money({ cents: 5n })'],
   ['{"$future":[1]}', 'future([1])'],
 ])("the stored value %s is displayed without the store's type tags", (json, text) =>
-  expect(valueText(readStored(json), 100).text).toBe(text),
+  expect(valueText(decodeStoredJson(json), 100).text).toBe(text),
 )

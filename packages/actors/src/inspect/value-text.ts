@@ -24,7 +24,7 @@ export function valueText(value: unknown, maxChars: number): ValueText {
 }
 
 /** A stored value that only the user's program can rebuild. It is written as `name(content)`. */
-class StandIn {
+class StoredValuePlaceholder {
   readonly name: string
   readonly content: unknown
 
@@ -34,8 +34,8 @@ class StandIn {
   }
 }
 /** Reads stored JSON into a value for `valueText`, which then shows none of the store's tags. */
-export const readStored = (json: string): unknown =>
-  decodeForDisplay(json, (name, content) => new StandIn(name, content))
+export const decodeStoredJson = (json: string): unknown =>
+  decodeForDisplay(json, (name, content) => new StoredValuePlaceholder(name, content))
 
 /** Cuts a user's text at `maxChars`, with a mark. */
 export function clip(text: string, maxChars: number): string {
@@ -84,7 +84,8 @@ class ValueWriter {
     const inner = `${indent}  `
     const item = (one: unknown): string => this.write(one, inner)
     if (value instanceof ActorRef) return this.#spend(`Ref(${JSON.stringify(value.id)})`)
-    if (value instanceof StandIn) return `${this.#spend(value.name)}(${this.write(value.content, indent)})`
+    if (value instanceof StoredValuePlaceholder)
+      return `${this.#spend(value.name)}(${this.write(value.content, indent)})`
     if (value instanceof URL) return `URL(${item(value.href)})`
     if (Array.isArray(value)) return this.#list('[', value as unknown[], item, ']', indent)
     if (ArrayBuffer.isView(value)) return this.#spend(bytesText(value))

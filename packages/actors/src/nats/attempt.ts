@@ -22,38 +22,38 @@ export class Attempt {
   readonly #ctx: Context
   readonly #handler: string
   /** Rolls back the attempt to handle an event. Throws if the state cannot be restored. */
-  readonly #undo: () => void
-  #isDecoded = false
-  #hasAwaited = false
+  readonly #rollBack: () => void
+  #isEventDecoded = false
+  #hasHandlerAwaited = false
 
   constructor(inner: BehaviorValue, ctx: Context, handler: string) {
     this.#inner = inner
     this.#ctx = ctx
     this.#handler = handler
-    this.#undo = ctx[scopeOwner]().extra?.transactions?.savepoint() ?? this.#savepointInMemory()
+    this.#rollBack = ctx[scopeOwner]().extra?.transactions?.savepoint() ?? this.#savepointInMemory()
   }
 
   /** Runs the event's handler, and returns or throws as that does. */
   run(bytes: Uint8Array): unknown {
     const ctx = this.#ctx
     const event = unseal(ctx as unknown as Sends, { bytes })
-    this.#isDecoded = true
+    this.#isEventDecoded = true
     const handle = (): unknown => this.#inner.handlers[this.#handler]!(inside(ctx), event)
     const transactions = ctx[scopeOwner]().extra?.transactions
     const result = transactions === undefined ? handle() : transactions.validated(handle)
-    this.#hasAwaited = isPromise(result)
+    this.#hasHandlerAwaited = isPromise(result)
     return result
   }
 
   /** Rolls back the attempt to handle an event, and returns whether a retry may succeed. */
   takeBack(error: unknown): Pick<EventFailureWire, 'error' | 'isFinal'> {
     try {
-      this.#undo()
+      this.#rollBack()
     } catch (why) {
       const advice = `To have events retried, make '${this.#handler}' idempotent, and declare it so`
       return { error: `${messageOf(error)}; the state cannot be restored: ${messageOf(why)}. ${advice}`, isFinal: true }
     }
-    const isFinal = !this.#isDecoded || this.#ctx.synchronous || isOwnAnswer(toRefusal(error))
+    const isFinal = !this.#isEventDecoded || this.#ctx.synchronous || isOwnAnswer(toRefusal(error))
     return { error: messageOf(error), isFinal }
   }
 
@@ -78,7 +78,10 @@ export class Attempt {
       const parts = [plainOf(inner, ctx.state), shapeOf(inner, ctx.state, newState)] as const
       const [plain, shape] = cell.core.copyFor(parts, cell) as typeof parts
       return () => {
-        if (this.#hasAwaited && Object.values(inner.options ?? {}).some(rules => rules?.interleave && !rules.readonly))
+        if (
+          this.#hasHandlerAwaited &&
+          Object.values(inner.options ?? {}).some(rules => rules?.interleave && !rules.readonly)
+        )
           throw new Error('an interleaving handler may have changed it meanwhile')
         ctx.state = withShape(shape, () => (inner.restore === undefined ? plain : inner.restore(plain)), newState)
       }

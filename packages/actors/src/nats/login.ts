@@ -3,10 +3,10 @@
 // Invariants:
 // - The addresses in the settings have no user or password, so any message may quote them.
 // - The login is stored beside them in base64, as in HTTP's Basic scheme. That is not encryption. It keeps the text out
-//   of logged options, and survives the copy to another thread. Printed settings have HIDDEN_LOGIN in its place.
+//   of logged options, and survives the copy to another thread. Printed settings have REDACTED_LOGIN in its place.
 import { InvalidCall } from '../core/errors.ts'
 
-export const HIDDEN_LOGIN = '***'
+export const REDACTED_LOGIN = '***'
 
 export type Login = { readonly user: string; readonly password: string } | { readonly token: string }
 
@@ -38,7 +38,7 @@ export function encodeLogin(login: Login): string {
   return Buffer.from(JSON.stringify(login)).toString('base64')
 }
 export function decodeLogin(encoded: string): Login {
-  if (encoded === HIDDEN_LOGIN)
+  if (encoded === REDACTED_LOGIN)
     throw new InvalidCall('nats: JSON hides the login; call nats() in the process that connects')
   return JSON.parse(Buffer.from(encoded, 'base64').toString()) as Login
 }

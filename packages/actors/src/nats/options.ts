@@ -6,7 +6,7 @@ import { checkOptions } from '../client/check-options.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
 import { isPem } from '../core/secret-files.ts'
-import { encodeLogin, HIDDEN_LOGIN, type Login, sharedLogin, splitUrl } from './login.ts'
+import { encodeLogin, REDACTED_LOGIN, type Login, sharedLogin, splitUrl } from './login.ts'
 
 /** The options of `nats`: how a node reaches the servers, and how it authenticates. */
 export interface NatsOptions {
@@ -62,7 +62,7 @@ export function nats(options: NatsOptions): NodeTransport {
     ...(tls !== undefined && { tls: filesOf(tls) }),
     ...(domains !== undefined && { domains: domainsOf(domains) }),
   }
-  const hidden = (): NatsSettings => ({ ...settings, ...(settings.login !== undefined && { login: HIDDEN_LOGIN }) })
+  const hidden = (): NatsSettings => ({ ...settings, ...(settings.login !== undefined && { login: REDACTED_LOGIN }) })
   Object.defineProperties(settings, {
     [Symbol.for('nodejs.util.inspect.custom')]: { value: hidden },
     toJSON: { value: hidden },

@@ -284,7 +284,7 @@ const clusters = behavior(import.meta, {
     route(ctx, actor: string, method: string, ...args: unknown[]) {
       const client = (ctx.state.way ??= new RemoteClusterClient(ctx as unknown as Context))
       const { asked } = ctx as unknown as CoreContext
-      if ((!asked || method === READY) && tryHold(ctx, actor, client.tells.get(actor))) return undefined
+      if ((!asked || method === READY) && tryParkWhileQueueFull(ctx, actor, client.tells.get(actor))) return undefined
       if (!asked) return client.tell(actor, method, args)
       const reply = ctx.later<unknown>()
       const answer =
@@ -306,9 +306,9 @@ const clusters = behavior(import.meta, {
   stopping: ctx => ctx.state.way?.close(),
 })
 /** Sets the turn's message aside while the queue of tells to its actor is full, and returns true if it has. */
-function tryHold(ctx: Sends, actor: string, queue: TellQueue | undefined): boolean {
+function tryParkWhileQueueFull(ctx: Sends, actor: string, queue: TellQueue | undefined): boolean {
   const gate = keyGate(ctx, GROUP)
-  if (gate.trySpill(ctx, actor)) return true
+  if (gate.tryQueueBehindSpilled(ctx, actor)) return true
   const isHeld = gate.has(actor)
   if (!isHeld && queue?.isFull !== true) return false
   if (!isHeld) void queue!.drained.then(() => gate.release(actor))

@@ -31,9 +31,9 @@ const PAYLOAD_RESERVE_BYTES = 16 * 1024
  */
 const BATCH_BYTES = { local: 256 * 1024, domain: 32 * 1024 } as const
 /** The replicas of a new stream on a cluster of servers. */
-const REPLICAS = 3
+const STREAM_REPLICA_COUNT = 3
 /** JetStream's error codes for "no suitable peers", "insufficient resources" and "not clustered". */
-const NO_ROOM_FOR_REPLICAS: ReadonlySet<unknown> = new Set([10_005, 10_023, 10_074])
+const TOO_FEW_SERVERS_CODES: ReadonlySet<unknown> = new Set([10_005, 10_023, 10_074])
 
 /**
  * Returns true if the replicas of a stream may diverge on this server version. There, each replica checks the expected
@@ -246,11 +246,11 @@ export class Streams {
       this.#request(() => this.#manager.streams.add({ name, subjects, num_replicas }))
     const { cluster, version = '' } = this.#nc.info ?? {}
     if (cluster === undefined || replicasMayDiverge(version)) return await add(1)
-    return await add(REPLICAS).catch(async (error: Error & { code?: number }) => {
-      if (!NO_ROOM_FOR_REPLICAS.has(error.code)) throw error
+    return await add(STREAM_REPLICA_COUNT).catch(async (error: Error & { code?: number }) => {
+      if (!TOO_FEW_SERVERS_CODES.has(error.code)) throw error
       const info = await add(1)
       this.#deps.warn(
-        `stream ${name} is kept on one server, as NATS has refused ${REPLICAS} replicas: ${error.message}`,
+        `stream ${name} is kept on one server, as NATS has refused ${STREAM_REPLICA_COUNT} replicas: ${error.message}`,
       )
       return info
     })

@@ -6,23 +6,24 @@ import { MAX_WRITER_IDLE_MS } from './writers.ts'
 
 export class ConfirmedBatches {
   /** The latest confirmed batch of each writer. */
-  readonly #latest = new Map<string, Pick<StoreBatch, 'number' | 'now'>>()
+  readonly #latestBatchByWriter = new Map<string, Pick<StoreBatch, 'number' | 'now'>>()
 
   add({ writer, number, now }: StoreBatch): void {
-    this.#latest.set(writer, { number, now })
+    this.#latestBatchByWriter.set(writer, { number, now })
   }
   clear(): void {
-    this.#latest.clear()
+    this.#latestBatchByWriter.clear()
   }
 
   /**
    * Resolves with true if the store has lost a confirmed batch. It checks with an empty batch, which is not recorded.
    */
-  async hasLostAny(store: StateStore, now: number): Promise<boolean> {
+  async hasStoreLostBatch(store: StateStore, now: number): Promise<boolean> {
     // The store forgets idle writers.
-    for (const [writer, batch] of this.#latest) if (now - batch.now > MAX_WRITER_IDLE_MS) this.#latest.delete(writer)
-    if (this.#latest.size === 0) return false
-    const follows = Array.from(this.#latest, ([writer, { number }]) => [writer, number] as const)
+    for (const [writer, batch] of this.#latestBatchByWriter)
+      if (now - batch.now > MAX_WRITER_IDLE_MS) this.#latestBatchByWriter.delete(writer)
+    if (this.#latestBatchByWriter.size === 0) return false
+    const follows = Array.from(this.#latestBatchByWriter, ([writer, { number }]) => [writer, number] as const)
     const { kind } = await store.exchange({ writer: 'check', number: 1, after: 0, follows, now, operations: [] })
     return kind === 'rewound'
   }

@@ -29,7 +29,8 @@ export class StoreUnusable extends TroupeError {
   }
 }
 
-export const isUnusable = (error: unknown): boolean => (error as { code?: unknown } | null)?.code === 'store-unusable'
+export const isStoreUnusable = (error: unknown): boolean =>
+  (error as { code?: unknown } | null)?.code === 'store-unusable'
 
 /**
  * Returns the message of a thrown value. For an AggregateError without one, as from a failed connection to several

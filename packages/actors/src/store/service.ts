@@ -29,7 +29,7 @@ const EXPIRE_LIMIT = 1_000
 /** How long a measurement waits for the backlog. After that it has the last known one. */
 const BACKLOG_TIMEOUT_MS = 500
 /** How often a renewal also looks for lost commits. After a failure, as in a failover, it does so at once. */
-const LOSS_CHECK_INTERVAL_MS = 5_000
+const LOST_COMMIT_CHECK_INTERVAL_MS = 5_000
 
 /** The names of the calls that `StoreService.call` takes. */
 export type ServiceCall =
@@ -101,7 +101,7 @@ export class StoreService {
   readonly #confirmedBatches = new ConfirmedBatches()
   readonly #singletonLocks = new SingletonLocks()
   /** When the next check for lost commits is due, and the total of failures at the last check. */
-  #lossCheck = { at: -Infinity, failures: 0 }
+  #nextLostCommitCheck = { at: -Infinity, failures: 0 }
   #backlog: readonly GroupStatistics[] = []
   #readingBacklog: Promise<void> | undefined
   #store: StateStore | undefined
@@ -162,7 +162,7 @@ export class StoreService {
       case 'singleton':
         await this.#info()
         this.#presence ??= this.#startPresence()
-        return await this.#singletonLocks.standingOf(args[0] as string, this.#deps.clock.now())
+        return await this.#singletonLocks.lockStatusOf(args[0] as string, this.#deps.clock.now())
     }
   }
 
@@ -194,17 +194,18 @@ export class StoreService {
    */
   async #renew(store: StateStore, renewal: Renewal): Promise<Renewed | undefined> {
     const [now, { failures }] = [this.#deps.clock.now(), this.#totals]
-    if (now < this.#lossCheck.at && failures === this.#lossCheck.failures) return await store.processes.renew(renewal)
+    if (now < this.#nextLostCommitCheck.at && failures === this.#nextLostCommitCheck.failures)
+      return await store.processes.renew(renewal)
     const [renewed, hasLost] = await Promise.all([
       store.processes.renew(renewal),
-      this.#confirmedBatches.hasLostAny(store, renewal.now),
+      this.#confirmedBatches.hasStoreLostBatch(store, renewal.now),
     ])
-    this.#lossCheck = { at: now + LOSS_CHECK_INTERVAL_MS, failures }
-    if (hasLost) this.#rewound()
+    this.#nextLostCommitCheck = { at: now + LOST_COMMIT_CHECK_INTERVAL_MS, failures }
+    if (hasLost) this.#onCommitsLost()
     return renewed
   }
 
-  #rewound(): void {
+  #onCommitsLost(): void {
     this.#confirmedBatches.clear()
     this.#monitor.rewound()
     this.#deps.onRewound()
@@ -231,7 +232,7 @@ export class StoreService {
       this.#totals.failures++
       this.#monitor.delayed(result.reason)
     }
-    if (result.kind === 'rewound') this.#rewound()
+    if (result.kind === 'rewound') this.#onCommitsLost()
     return result
   }
 

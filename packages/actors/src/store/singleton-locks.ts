@@ -7,26 +7,26 @@ import type { PresenceView } from './presence.ts'
 import { type LockAnswer, LOCK_MS, type LockRequest, PIN_MS } from './process-tables.ts'
 
 /** The names of singletons are the keys of this group in the table of locks. */
-const GROUP = '~singleton'
+const SINGLETON_LOCK_GROUP = '~singleton'
 
 /** A singleton that moves arrives without the lock. Within this time, the node that it has left gives that up. */
-const HANDOVER_MS = PIN_MS + LOCK_MS
+const LOCK_HANDOVER_MS = PIN_MS + LOCK_MS
 
 /** `lost` is the one answer after another process has got the lock: by taking this one for dead, or after a move. */
-export type SingletonStanding = 'first' | 'behind' | 'lost'
+export type SingletonLockStatus = 'first' | 'behind' | 'lost'
 
 export class SingletonLocks {
-  readonly #places = new Map<string, { askedAt: number; standing: SingletonStanding; losesAt?: number }>()
+  readonly #lockRequestByName = new Map<string, { askedAt: number; standing: SingletonLockStatus; losesAt?: number }>()
   readonly #firstPresenceView = Promise.withResolvers<void>()
-  #isAlone = false
+  #isOnlyProcess = false
 
   /** A singleton's shard calls this every second, also while its actor runs. */
-  async standingOf(name: string, now: number): Promise<SingletonStanding> {
-    const place = this.#places.get(name) ?? { askedAt: now, standing: 'behind' }
-    this.#places.set(name, place)
+  async lockStatusOf(name: string, now: number): Promise<SingletonLockStatus> {
+    const place = this.#lockRequestByName.get(name) ?? { askedAt: now, standing: 'behind' }
+    this.#lockRequestByName.set(name, place)
     place.askedAt = now
     await this.#firstPresenceView.promise
-    if (this.#isAlone) return (place.standing = 'first')
+    if (this.#isOnlyProcess) return (place.standing = 'first')
     const { standing } = place
     if (standing === 'lost') place.standing = 'behind'
     return standing
@@ -38,20 +38,20 @@ export class SingletonLocks {
     now: number,
     lock: (requests: LockRequest[]) => Promise<LockAnswer[]>,
   ): Promise<void> {
-    this.#isAlone = mode === 'alone'
+    this.#isOnlyProcess = mode === 'alone'
     this.#firstPresenceView.resolve()
-    if (mode !== 'shared' || this.#places.size === 0) return
-    const requests = Array.from(this.#places, ([key, { askedAt }]): LockRequest => ({
-      group: GROUP,
+    if (mode !== 'shared' || this.#lockRequestByName.size === 0) return
+    const requests = Array.from(this.#lockRequestByName, ([key, { askedAt }]): LockRequest => ({
+      group: SINGLETON_LOCK_GROUP,
       key,
       action: now - askedAt < PIN_MS ? 'lock' : 'unlock',
     }))
     for (const [at, { isHeld }] of (await lock(requests)).entries()) {
       const { key, action } = requests[at]!
-      const place = this.#places.get(key)!
-      if (action === 'unlock') this.#places.delete(key)
+      const place = this.#lockRequestByName.get(key)!
+      if (action === 'unlock') this.#lockRequestByName.delete(key)
       else if (isHeld) place.standing = 'first'
-      else if (place.standing === 'first' || now > (place.losesAt ??= now + HANDOVER_MS))
+      else if (place.standing === 'first' || now > (place.losesAt ??= now + LOCK_HANDOVER_MS))
         Object.assign(place, { standing: 'lost', losesAt: Infinity })
     }
   }

@@ -18,28 +18,28 @@ export interface HostCheckOptions {
   readonly ordered?: boolean
 }
 
-const KEYS = ['ann', 'bob', 'cy', 'dee', 'eve', 'fay']
+const SAMPLE_KEYS = ['ann', 'bob', 'cy', 'dee', 'eve', 'fay']
 /** How long a host may take to answer again after a change of the nodes, and how often it is asked meanwhile. */
 const [RECOVERY_MS, POLL_MS] = [60_000, 250]
 /** A sender's pauses start below this, and grow, so that a slow recovery does not take thousands of calls. */
 const [FIRST_PAUSE_MS, PAUSE_GROWTH] = [8, 1.06]
 /** The pause before each kill, in which a host can replace the copies that the last one has cost. */
-const REPAIR_MS = 5_000
-const MAX_STEPS = 20_000_000
+const PAUSE_BEFORE_KILL_MS = 5_000
+const MAX_SIMULATION_STEPS = 20_000_000
 
 /** One execution of a call: the call's number, and a random value that tells it from a second execution. */
-type Entry = readonly [call: number, mark: number]
+type RecordedExecution = readonly [call: number, mark: number]
 const defineRecorder = () =>
   behavior(moduleAt(import.meta), {
     name: 'host check',
-    state: (): Record<string, Entry[]> => ({}),
+    state: (): Record<string, RecordedExecution[]> => ({}),
     handlers: {
-      record(ctx, key: string, call: number): Entry {
+      record(ctx, key: string, call: number): RecordedExecution {
         const entry = [call, ctx.random()] as const
         ;(ctx.state[key] ??= []).push(entry)
         return entry
       },
-      entries: (ctx, key: string): Entry[] => ctx.state[key] ?? [],
+      entries: (ctx, key: string): RecordedExecution[] => ctx.state[key] ?? [],
     },
   })
 type RecorderBehavior = ReturnType<typeof defineRecorder>
@@ -48,18 +48,21 @@ let recorder: RecorderBehavior | undefined
 
 interface Recorder {
   readonly tell: { record(key: string, call: number): void }
-  readonly ask: { record(key: string, call: number): Promise<Entry>; entries(key: string): Promise<Entry[]> }
+  readonly ask: {
+    record(key: string, call: number): Promise<RecordedExecution>
+    entries(key: string): Promise<RecordedExecution[]>
+  }
 }
-type Open = (system: Simulation, behavior: RecorderBehavior) => Promise<unknown>
+type OpenHost = (system: Simulation, behavior: RecorderBehavior) => Promise<unknown>
 
 /** The program of a node, from its start to its end. */
-interface Sender {
+interface SendingNode {
   readonly node: string
   readonly system: Simulation
   readonly at: (key: string) => Recorder
 }
-interface Call {
-  readonly sender: Sender
+interface SentCall {
+  readonly sender: SendingNode
   readonly key: string
   readonly kind: 'ask' | 'tell'
   readonly step: string
@@ -75,27 +78,29 @@ interface Call {
  * the nodes, keep a sender's order, fail and lose no call in a join or a leave, run none twice, and run none that fails
  * with `ran: 'no'`. Rejects with SimulationFailed, which names the seed, the call and the changes so far.
  */
-export async function checkHost(seed: number, open: Open, options: HostCheckOptions = {}): Promise<void> {
+export async function checkHost(seed: number, open: OpenHost, options: HostCheckOptions = {}): Promise<void> {
   checkOptions('checkHost', options, { ordered: 'boolean' })
   if (!Number.isSafeInteger(seed) || typeof open !== 'function')
     throw new InvalidCall('checkHost: pass a whole number as the seed, and a function that spawns the host')
-  await simulateNodes(seed, cluster => new HostCheck(seed, cluster, open, options).run(), { steps: MAX_STEPS })
+  await simulateNodes(seed, cluster => new HostCheck(seed, cluster, open, options).run(), {
+    steps: MAX_SIMULATION_STEPS,
+  })
 }
 
 class HostCheck {
   readonly #seed: number
   readonly #cluster: SimulatedNodes
-  readonly #open: Open
+  readonly #open: OpenHost
   readonly #isOrdered: boolean
   readonly #random: Random
-  readonly #senders = new Map<string, Sender>()
+  readonly #senders = new Map<string, SendingNode>()
   /** All calls, by their numbers. */
-  readonly #calls: Call[] = []
-  readonly #steps: string[] = []
+  readonly #calls: SentCall[] = []
+  readonly #clusterChanges: string[] = []
   /** The calls from this number on were sent after the last kill, so their entries must still be there. */
-  #keptFrom = 0
+  #firstCallAfterLastKill = 0
 
-  constructor(seed: number, cluster: SimulatedNodes, open: Open, { ordered = true }: HostCheckOptions) {
+  constructor(seed: number, cluster: SimulatedNodes, open: OpenHost, { ordered = true }: HostCheckOptions) {
     this.#seed = seed
     this.#cluster = cluster
     this.#open = open
@@ -114,10 +119,10 @@ class HostCheck {
           const sender = this.#senders.get(node)
           this.#senders.delete(node)
           for (const call of this.#calls)
-            if (call.sender === sender && call.step === this.#steps.at(-1)) call.isSafe = false
+            if (call.sender === sender && call.step === this.#clusterChanges.at(-1)) call.isSafe = false
           return isKill ? cluster.kill(node) : await cluster.leave(node)
         }
-        if (isKill) await cluster.system(node).sleep(REPAIR_MS)
+        if (isKill) await cluster.system(node).sleep(PAUSE_BEFORE_KILL_MS)
         await this.#step(`${node} ${isKill ? 'is killed' : 'leaves'}`, end, isKill)
         await this.#step(`${node} restarts after its ${isKill ? 'kill' : 'leave'}`, () => this.#join(node))
       }
@@ -135,7 +140,7 @@ class HostCheck {
     const system = this.#cluster.system(node)
     const handle = (await this.#open(system, (recorder ??= defineRecorder())).catch((error: unknown) =>
       this.#fail(`could not be spawned on node ${node}: ${messageOf(error)}`),
-    )) as Recorder & Partial<Pick<Sender, 'at'>>
+    )) as Recorder & Partial<Pick<SendingNode, 'at'>>
     if ((handle?.at ?? handle?.ask) === undefined)
       throw new InvalidCall("checkHost: the function must resolve with a ref, or with a group's handle")
     this.#senders.set(node, { node, system, at: key => (handle.ask === undefined ? handle.at!(key) : handle) })
@@ -143,13 +148,13 @@ class HostCheck {
 
   /** Makes a change while all nodes send, waits until all get answers again, and checks what the actors have recorded. */
   async #step(step: string, change: () => Promise<unknown>, isKill = false): Promise<void> {
-    this.#steps.push(step)
+    this.#clusterChanges.push(step)
     const [first, senders] = [this.#calls.length, [...this.#senders.values()]]
-    const replies = new Map<Call, Promise<unknown>>()
+    const replies = new Map<SentCall, Promise<unknown>>()
     let isOver = false
-    const send = async (sender: Sender): Promise<void> => {
+    const send = async (sender: SendingNode): Promise<void> => {
       for (let pause = FIRST_PAUSE_MS; !isOver && this.#senders.get(sender.node) === sender; pause *= PAUSE_GROWTH) {
-        const key = KEYS[this.#random.below(KEYS.length)]!
+        const key = SAMPLE_KEYS[this.#random.below(SAMPLE_KEYS.length)]!
         for (let burst = 1 + this.#random.below(2); burst > 0; burst--) this.#send(sender, key, !isKill, replies)
         await sender.system.sleep(this.#random.unit() * Math.min(pause, POLL_MS))
       }
@@ -157,21 +162,24 @@ class HostCheck {
     for (const sender of senders) send(sender).catch(() => {}) // its node has ended
     await senders[0]!.system.sleep(this.#random.unit() * 4 * FIRST_PAUSE_MS)
     await change()
-    await this.#readAll()
+    await this.#readAllKeysFromAllNodes()
     isOver = true
-    const isRunning = ({ sender }: Call): boolean => this.#senders.get(sender.node) === sender
+    const isRunning = ({ sender }: SentCall): boolean => this.#senders.get(sender.node) === sender
     await Promise.all([...replies].flatMap(([call, reply]) => (isRunning(call) ? [reply] : [])))
-    if (isKill) this.#keptFrom = this.#calls.length
+    if (isKill) this.#firstCallAfterLastKill = this.#calls.length
     // A host that keeps no order may answer before it has the sender's earlier calls.
     if (!this.#isOrdered) await [...this.#senders.values()][0]!.system.sleep(8 * POLL_MS)
-    for (const [sender, key, entries] of await this.#readAll()) this.#checkRecordedCalls(sender, key, entries)
+    for (const [sender, key, entries] of await this.#readAllKeysFromAllNodes())
+      this.#checkRecordedCalls(sender, key, entries)
     for (const [number, { isSafe, error }] of this.#calls.entries())
       if (number >= first && isSafe && error !== undefined)
-        this.#fail(`fails a call although no node was lost: ${this.#describe(number)} failed with ${messageOf(error)}`)
+        this.#fail(
+          `fails a call although no node was lost: ${this.#describeCall(number)} failed with ${messageOf(error)}`,
+        )
   }
-  #send(sender: Sender, key: string, isSafe: boolean, replies: Map<Call, Promise<unknown>>): void {
+  #send(sender: SendingNode, key: string, isSafe: boolean, replies: Map<SentCall, Promise<unknown>>): void {
     const kind = this.#random.below(2) === 0 ? 'ask' : 'tell'
-    const call: Call = { sender, key, kind, step: this.#steps.at(-1)!, isSafe }
+    const call: SentCall = { sender, key, kind, step: this.#clusterChanges.at(-1)!, isSafe }
     const number = this.#calls.push(call) - 1
     const send = async (): Promise<void> => {
       if (kind === 'tell') return sender.at(key).tell.record(key, number)
@@ -184,8 +192,11 @@ class HostCheck {
     )
   }
   /** Reads each key from each node, and repeats what fails. */
-  async #readAll(): Promise<(readonly [Sender, string, Entry[]])[]> {
-    const read = async (sender: Sender, key: string): Promise<readonly [Sender, string, Entry[]]> => {
+  async #readAllKeysFromAllNodes(): Promise<(readonly [SendingNode, string, RecordedExecution[]])[]> {
+    const read = async (
+      sender: SendingNode,
+      key: string,
+    ): Promise<readonly [SendingNode, string, RecordedExecution[]]> => {
       const { system, node } = sender
       for (const until = system.now() + RECOVERY_MS; ; await system.sleep(POLL_MS)) {
         try {
@@ -198,36 +209,38 @@ class HostCheck {
         }
       }
     }
-    return await Promise.all([...this.#senders.values()].flatMap(sender => KEYS.map(key => read(sender, key))))
+    return await Promise.all([...this.#senders.values()].flatMap(sender => SAMPLE_KEYS.map(key => read(sender, key))))
   }
 
-  #checkRecordedCalls(reader: Sender, key: string, entries: readonly Entry[]): void {
-    const latest = new Map<Sender, number>()
+  #checkRecordedCalls(reader: SendingNode, key: string, entries: readonly RecordedExecution[]): void {
+    const latest = new Map<SendingNode, number>()
     for (const [number, mark] of entries) {
       const call = this.#calls[number]!
-      if ((call.mark ??= mark) !== mark) this.#fail(`runs a call twice: ${this.#describe(number)}`)
+      if ((call.mark ??= mark) !== mark) this.#fail(`runs a call twice: ${this.#describeCall(number)}`)
       if (call.error?.ran === 'no')
-        this.#fail(`says ran: 'no' of a call that ran: ${this.#describe(number)} failed with ${messageOf(call.error)}`)
+        this.#fail(
+          `says ran: 'no' of a call that ran: ${this.#describeCall(number)} failed with ${messageOf(call.error)}`,
+        )
       if (!call.isSafe) continue
       const before = latest.get(call.sender) ?? -1
       if (this.#isOrdered && before > number)
-        this.#fail(`breaks a sender's order: ${this.#describe(before)} ran before ${this.#describe(number)}`)
+        this.#fail(`breaks a sender's order: ${this.#describeCall(before)} ran before ${this.#describeCall(number)}`)
       latest.set(call.sender, number)
     }
     const present = new Set(entries.map(([number]) => number))
     for (const [number, call] of this.#calls.entries()) {
-      if (number < this.#keptFrom || call.sender !== reader || call.key !== key) continue
+      if (number < this.#firstCallAfterLastKill || call.sender !== reader || call.key !== key) continue
       if (present.has(number) || call.error !== undefined) continue
       const lost = call.mark === undefined ? 'a call' : "an actor's state"
-      this.#fail(`loses ${lost} although no node was lost: the actor has no record of ${this.#describe(number)}`)
+      this.#fail(`loses ${lost} although no node was lost: the actor has no record of ${this.#describeCall(number)}`)
     }
   }
-  #describe(number: number): string {
+  #describeCall(number: number): string {
     const { kind, sender, key, step } = this.#calls[number]!
     return `${kind} ${number} (from node ${sender.node} to '${key}', as ${step})`
   }
   #fail(what: string): never {
-    const steps = ['a, b and c start', ...this.#steps].join(', ')
+    const steps = ['a, b and c start', ...this.#clusterChanges].join(', ')
     throw new Error(`the host ${what}\nSo far: ${steps}.\nRepeat this run with checkHost(${this.#seed}, …).`)
   }
 }

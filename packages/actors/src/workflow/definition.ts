@@ -50,7 +50,7 @@ export interface WorkflowDefinition<Input, Result, Signals, Fields = IndexFields
 export type AnyDefinition = WorkflowDefinition<unknown, unknown, Record<string, unknown>>
 export type WorkflowFunction = AnyDefinition['run']
 
-const DEFINITION_RULES = {
+const WORKFLOW_OPTION_RULES = {
   name: 'any',
   version: 'number',
   keep: 'any',
@@ -64,7 +64,7 @@ const DEFINITION_RULES = {
 
 /** Validates a definition for JavaScript callers. `behavior` checks the name and the version. Throws InvalidCall. */
 export function checkWorkflow(definition: AnyDefinition): void {
-  checkOptions('workflow', definition, DEFINITION_RULES)
+  checkOptions('workflow', definition, WORKFLOW_OPTION_RULES)
   const { name, keep, keepFailed, limit, index, input, signals = {}, run } = definition
   const what = `workflow '${checkLabel('the name of a workflow', name)}'`
   checkFunction(`${what}: run`, run)

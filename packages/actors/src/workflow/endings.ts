@@ -45,7 +45,7 @@ export class Endings {
   readonly #run: EndingRun
   /** The warning of a signal that the run has taken for nothing. It is stored with the run's end. */
   #unheard: string | undefined
-  #hasKeptInput = false
+  #hasStoredFirstInput = false
 
   constructor(run: EndingRun) {
     this.#run = run
@@ -66,7 +66,7 @@ export class Endings {
     const suspects = execution.takeSuspectReceives()
     if (suspects.length > 0 && !store.state.isCancelled) return this.#findUnheard(suspects, stored)
     const { failedEntry, error, continues } = execution
-    if (continues && store.state.continued === undefined && !this.#hasKeptInput) return this.#keepFirstInput()
+    if (continues && store.state.continued === undefined && !this.#hasStoredFirstInput) return this.#storeFirstInput()
     const failed = failedEntry && { failedIndex: failedEntry.index, failedStep: failedEntry.name }
     ledger.defer(() => Object.assign(store.state, failed))
     if (continues && 'value' in stored) return this.#commitLast(() => continueAsNew(store, stored.value))
@@ -113,11 +113,11 @@ export class Endings {
   }
 
   /** Callers that come later are compared with the input from before `continueAsNew` (reused-keys.ts). */
-  async #keepFirstInput(): Promise<'driving'> {
+  async #storeFirstInput(): Promise<'driving'> {
     const { store, ledger } = this.#run
     await this.#run.stored()
     ledger.setRow(FIRST_INPUT_ROW, await store.keyData.readRow(INPUT_ROW))
-    this.#hasKeptInput = true
+    this.#hasStoredFirstInput = true
     return 'driving'
   }
 

@@ -22,29 +22,29 @@ export const timelineSchema: Schema = schemaOf(value => {
 const isInteger = (value: unknown, min: number, max: number): boolean =>
   Number.isInteger(value) && (value as number) >= min && (value as number) <= max
 
-const HIDDEN = 'the reason stays on the server'
+const REDACTED_REASON = 'the reason stays on the server'
 
 /** Leaves only the text of an application's refusal. These lack their data, so each `rejected` may wrap an error. */
 function withoutInternalError<T extends Pick<RunInfo, 'error'>>(from: T): T {
   const { error } = from
   const isInternal = error !== undefined && (error.code === 'rejected' || isInternalRefusal(error))
-  return isInternal ? { ...from, error: { code: error.code, message: HIDDEN } } : from
+  return isInternal ? { ...from, error: { code: error.code, message: REDACTED_REASON } } : from
 }
 /** The reply of `status` as a door shows it. `why` may quote any error. */
-export const shownStatus: Schema = schemaOf(reply => {
+export const publicStatusSchema: Schema = schemaOf(reply => {
   const info = withoutInternalError(reply as RunInfo)
-  return { value: info.why === undefined ? info : { ...info, why: info.error?.message ?? HIDDEN } }
+  return { value: info.why === undefined ? info : { ...info, why: info.error?.message ?? REDACTED_REASON } }
 })
 /** The reply of `timeline` as a door shows it. */
-export const shownTimeline: Schema = schemaOf(reply => ({
+export const publicTimelineSchema: Schema = schemaOf(reply => ({
   value: (reply as TimelineEntry[]).map(entry => ({
     ...withoutInternalError(entry),
-    failures: entry.failures.map(failure => ({ ...failure, error: HIDDEN })),
+    failures: entry.failures.map(failure => ({ ...failure, error: REDACTED_REASON })),
   })),
 }))
 
 /** Gives the handler `signal(name, value)` the schemas of the workflow's signals, and makes its doors name theirs. */
-export function takingSignals(signals: Readonly<Record<string, Schema>> | undefined, handler: Handler): Handler {
+export function withSignalSchemas(signals: Readonly<Record<string, Schema>> | undefined, handler: Handler): Handler {
   const names = Object.keys(signals ?? {})
   const value: DependentSchema = {
     ...schemaOf(given => ({ value: given })),

@@ -19,7 +19,7 @@ import { paceStart } from './limits/start-pacer.ts'
 import { checkLabel } from './options.ts'
 import { Resident } from './resident.ts'
 import {
-  changeIf,
+  changeRunIfMatching,
   deleteRun,
   onChildRetry,
   retry,
@@ -42,7 +42,7 @@ import {
   RETRY_CHILD,
   START_CHILD,
 } from './run-store.ts'
-import { shownStatus, shownTimeline, takingSignals, timelineSchema } from './schemas.ts'
+import { publicStatusSchema, publicTimelineSchema, withSignalSchemas, timelineSchema } from './schemas.ts'
 import type { RunFields, RunInfo, TimelineEntry, TimelineOptions } from './status.ts'
 import { threadOf } from './thread.ts'
 import { AWAIT_RESULT, type ResultWaiter } from './waiting/results.ts'
@@ -184,24 +184,24 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
       return result(ctx)
     }),
     result,
-    signal: takingSignals(signals, signal as Handler),
+    signal: withSignalSchemas(signals, signal as Handler),
     cancel: own(runs.cancel),
     terminate: own(runs.terminate),
     resume: own(runs.resume),
     retry: own(retry),
     delete: own(deleteRun),
-    status: takes([], (ctx: Ctx) => runInfoOf(ctx.state), shownStatus),
+    status: takes([], (ctx: Ctx) => runInfoOf(ctx.state), publicStatusSchema),
     timeline: takes(
       timelineSchema,
       (ctx: Ctx, options) => timeline(ctx, options as TimelineOptions | undefined),
-      shownTimeline,
+      publicTimelineSchema,
     ),
     [AWAIT_RESULT]: own((resident, waiters: ResultWaiter[]) => resident.waiters.takeOver(waiters)),
     [DUE]: own(runs.onDue),
     [GRANTED]: own(onGrant),
     [CHECK_PERMIT]: (ctx: Ctx, check: PermitCheck) => onPermitCheck(residentOf(ctx), check, () => ctx.later()),
     [CHANGE_IF]: (ctx: Ctx, status: string, change: RunChange, options?: RetryOptions) =>
-      changeIf(residentOf(ctx), { status, change, options }, () => ctx.later()),
+      changeRunIfMatching(residentOf(ctx), { status, change, options }, () => ctx.later()),
     [START_CHILD]: own(runs.onChildStart),
     [RETRY_CHILD]: own(onChildRetry),
     [CANCEL_CHILD]: own(runs.onChildCancel),

@@ -2,7 +2,7 @@
 import { openStore as open, type StoreOptions } from '@troupe/actors/hosting'
 import { Store } from './store.ts'
 
-export { hasFolder as hasStore } from '@troupe/actors/internal'
+export { hasStoreFolder as hasStore } from '@troupe/actors/internal'
 
 /**
  * Opens the store in a folder, and makes the folder if it does not exist. Rejects with a StoreError: `in-use` if

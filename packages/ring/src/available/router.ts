@@ -178,7 +178,7 @@ export class Router {
       if (activity === 'called') this.#exclusivelyServedShards.set(shard, 'quiet')
       else this.#exclusivelyServedShards.delete(shard)
     }
-    this.#actors.releaseListeners(shard => !this.#exclusivelyServedShards.has(shard) && this.isServedElsewhere(shard))
+    this.#actors.redirectListeners(shard => !this.#exclusivelyServedShards.has(shard) && this.isServedElsewhere(shard))
   }
   /** Passes the timers that calls have set to the nodes that serve their keys now. */
   handOverTimers(): void {

@@ -8,7 +8,7 @@
 // - Only behaviors with a `checkpoint` keep their state: they declare that it can be plain data and is worth keeping.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
 import { composed, declareTraits } from '@troupe/actors/hosting'
-import { isWorking, shapeOfOwnState, stateOfParent, stopAsIdle, withShape } from '@troupe/actors/internal'
+import { isWorking, shapeOfCallerState, stateOfParent, stopAsIdle, withShape } from '@troupe/actors/internal'
 import { definitionOf } from './definition.ts'
 import type { KeptState, ShardKeys } from './saved-keys.ts'
 
@@ -70,7 +70,7 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
         ...handlers,
         [PASSIVATE](ctx: Context) {
           if (isWorking(ctx)) return undefined
-          const shape = shapeOfOwnState(ctx)
+          const shape = shapeOfCallerState(ctx)
           const kept: KeptState = { state: toPlain(ctx.state), ...(shape && { shape }) }
           // the actor's checkpoint ends before its shard gets this reply
           ;(stateOfParent(ctx) as ShardKeys | undefined)?.save?.(ctx.key!, kept)

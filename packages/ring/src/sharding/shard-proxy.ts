@@ -32,7 +32,7 @@ import {
   slotOf,
 } from '@troupe/actors/hosting'
 import { behaviorOfProxy, closing, keyGate, perThread } from '@troupe/actors/internal'
-import { EACH_SHARD, fanOut, FLUSH, slotKeys, turnAway } from '@troupe/actors/internal'
+import { BROADCAST_TO_SHARDS, fanOut, FLUSH, oneKeyPerShard, turnAway } from '@troupe/actors/internal'
 import { countActors } from './census.ts'
 import { closingError } from './closed.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'
@@ -98,7 +98,7 @@ export const shardProxy = behavior(import.meta, {
   handlers: {
     route(ctx, key: string, method: string, ...args: unknown[]): void | Promise<void> | Later<number> {
       if (method === FIND_HOST) return askForHost(ctx, key, args[0])
-      if (method === FLUSH && args[0] === EACH_SHARD) return sendToAllShards(ctx, args.slice(1)) as never
+      if (method === FLUSH && args[0] === BROADCAST_TO_SHARDS) return sendToAllShards(ctx, args.slice(1)) as never
       if (method === CENSUS) return census(ctx, key, args[0] as CensusQuestion)
       const toHost = (proxy: HostProxy): void => ctx.forward(proxy.at(ANY), method, ...args)
       return forward(ctx, key, router => ctx.forward(router, 'route', key, method, ...args), toHost)
@@ -180,7 +180,8 @@ function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | un
   if (toHost !== undefined && ctx.state.table.isHosted === true) {
     const { hosts, group } = ctx.state
     const gate = keyGate(ctx, group)
-    if (!gate.trySpill(ctx, key) && (hosts.has(key) || !gate.parks(ctx, key))) toHost(hostProxyOf(ctx, key))
+    if (!gate.tryQueueBehindSpilled(ctx, key) && (hosts.has(key) || !gate.parks(ctx, key)))
+      toHost(hostProxyOf(ctx, key))
     return true
   }
   const router = routerOf(ctx, key)
@@ -220,7 +221,7 @@ async function sendToAllShards(ctx: Ctx, request: unknown[]): Promise<unknown> {
   state.holds = false
   if (state.table.isHosted === true) return turnAway(ctx)
   const shardIds = state.table.routers.map(({ id }) => id)
-  return fanOut(ctx, slotKeys(shardIds.length), [FLUSH, ...request], () => undefined, shardIds)
+  return fanOut(ctx, oneKeyPerShard(shardIds.length), [FLUSH, ...request], () => undefined, shardIds)
 }
 function census(ctx: Ctx, key: string, question: CensusQuestion): void | Promise<void> | Later<number> {
   if (question === 'count') return countActors(ctx, ctx.state.table)

@@ -26,7 +26,7 @@ import {
 } from '@troupe/actors/hosting'
 import {
   checkOptions,
-  checkSucceeds,
+  checkCanUpgradeOlderNodes,
   maintainIndex,
   noteKeyHost,
   openStoreFor,
@@ -144,7 +144,7 @@ export async function openGroup(
   const { group } = settings
   const [{ id, hosts }] = sites(system) as [Site]
   if (persistentName(inner) !== undefined) await openStoreFor(system, inner, group, hasDefaultName)
-  else if (!isHosted(inner) && hosts !== false) checkSucceeds(system, inner)
+  else if (!isHosted(inner) && hosts !== false) checkCanUpgradeOlderNodes(system, inner)
   const call = `${settings.isSingleton ? 'singleton' : 'sharded'} '${group}'`
   const requested = groupOf(inner, settings)
   const kind = shardRegion(inner, settings)

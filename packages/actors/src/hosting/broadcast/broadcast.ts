@@ -15,15 +15,15 @@ import { InvalidCall } from '../../core/errors.ts'
 import { groupOf } from '../../core/groups/thread.ts'
 import { supports } from '../../core/peers/release.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import { hasImported, nodeProxy, OWN_NODE } from '../per-node/node-proxy.ts'
+import { hasImportedBehavior, nodeProxy, OWN_NODE_KEY } from '../per-node/node-proxy.ts'
 import type { HostingThread } from '../thread.ts'
-import { EACH_KEY, EACH_SHARD, slotKeys } from './fan-out.ts'
+import { EACH_KEY, BROADCAST_TO_SHARDS, oneKeyPerShard } from './fan-out.ts'
 import { broadcastToPool } from './pool-broadcast.ts'
 import { type MemberReply, ReplyStream, stopCollector } from './reply-stream.ts'
 
 type MethodOf<B> = keyof ProtocolOf<B> & string
 type ResultOf<B, M extends MethodOf<B>> = ProtocolOf<B>[M] extends (...args: never[]) => infer R ? ReplyOf<R> : never
-type Replies<T> = AsyncIterable<MemberReply<T>> & PromiseLike<{ readonly key: string; readonly value: T }[]>
+type BroadcastReplies<T> = AsyncIterable<MemberReply<T>> & PromiseLike<{ readonly key: string; readonly value: T }[]>
 
 /** The type of `broadcast`. */
 export interface Broadcast {
@@ -31,7 +31,7 @@ export interface Broadcast {
    * Asks each node of a `perNode` group, or each awake key of a sharded one. Read the results with `for await`. With
    * `await`, you get all replies, or the first error. Throws InvalidCall for other groups.
    */
-  <B, M extends MethodOf<B>>(group: Keyed<B>, method: M, ...args: ArgumentsOf<B, M>): Replies<ResultOf<B, M>>
+  <B, M extends MethodOf<B>>(group: Keyed<B>, method: M, ...args: ArgumentsOf<B, M>): BroadcastReplies<ResultOf<B, M>>
   /** Asks every member of a pool. If some fail, it waits for the others, and rejects with the first member's error. */
   <B, M extends MethodOf<B>>(pool: Ref<B>, method: M, ...args: ArgumentsOf<B, M>): Promise<ResultOf<B, M>[]>
   /** Tells the members of a group, and does not wait. */
@@ -41,38 +41,38 @@ export interface Broadcast {
 }
 
 /** The name of the proxy of `sharded`. A thread may hold a group's handle before it has loaded that proxy's traits. */
-const SHARD_PROXY = 'shard gateway'
+const SHARD_PROXY_NAME = 'shard gateway'
 
 /**
  * Calls a handler on all members of a pool or a group: `for await (const { key, value, error } of broadcast(rooms,
  * 'count'))`, or `broadcast.tell(rooms, 'announce', text)`. Each member gets the call once, in order with the sender's
  * other messages to it.
  */
-export const broadcast: Broadcast = broadcastWith({})
+export const broadcast: Broadcast = createBroadcast({})
 
-function broadcastWith(limits: AskLimits): Broadcast {
+function createBroadcast(limits: AskLimits): Broadcast {
   const ask = (to: unknown, method: string, ...args: unknown[]): unknown =>
     isGroup(to)
-      ? send(to, limits, method, args, true)
+      ? sendBroadcast(to, limits, method, args, true)
       : broadcastToPool(to instanceof ActorRef ? to.with(limits) : to, method, args)
   return Object.assign(ask, {
     tell(to: unknown, method: string, ...args: unknown[]): void {
       if (!isGroup(to))
         throw new InvalidCall('broadcast.tell: pass a perNode or sharded group; for a pool, use broadcast')
-      send(to, limits, method, args, false)
+      sendBroadcast(to, limits, method, args, false)
     },
     with(options: Omit<AskOptions, 'idempotencyKey'>): Broadcast {
       checkOptions('broadcast.with', options, { deadline: 'positive', signal: 'signal', caller: 'any' })
-      return broadcastWith({ ...limits, ...options })
+      return createBroadcast({ ...limits, ...options })
     },
   }) as Broadcast
 }
 
 const isPerNode = ({ group }: KeyedRefs | RoutedRef): boolean => group.protocol.name === nodeProxy.name
 const isGroup = (to: unknown): to is KeyedRefs | RoutedRef =>
-  to instanceof KeyedRefs || (to instanceof RoutedRef && isPerNode(to) && to.key === OWN_NODE)
+  to instanceof KeyedRefs || (to instanceof RoutedRef && isPerNode(to) && to.key === OWN_NODE_KEY)
 
-function send(
+function sendBroadcast(
   to: KeyedRefs | RoutedRef,
   options: AskLimits,
   method: string,
@@ -93,7 +93,7 @@ function send(
   const call = writeCall({ handler: method, args, caller })
   const stream = new ReplyStream(core, group.name, limits)
   const base = layersIn(protocol).at(-1)!.name
-  const nodes = core.nodes.hosting.filter(node => hasImported(node, base))
+  const nodes = core.nodes.hosting.filter(node => hasImportedBehavior(node, base))
   if (isPerNode(to)) {
     const own = core.platform.node?.hosts === false ? [] : [{ id: core.threadIds.self }]
     for (const [name, id] of new Map([...own, ...nodes].map(({ id }) => [nameOf(id), id]))) {
@@ -104,7 +104,7 @@ function send(
     return stream
   }
   const refuse = (why: string): InvalidCall => new InvalidCall(`broadcast to '${group.name}': ${why}`)
-  if (group.protocol.name !== SHARD_PROXY || traitsOf(protocol)?.isHost === true)
+  if (group.protocol.name !== SHARD_PROXY_NAME || traitsOf(protocol)?.isHost === true)
     throw refuse('only perNode(b), sharded(b) and sharded(persistent(b)) can do that; call each key with at(key)')
   const old = nodes.find(({ release }) => release > 0 && !supports(release, 'groupBroadcasts'))
   if (!isAsk && old !== undefined)
@@ -117,9 +117,9 @@ function send(
   const { routers } = groupOf(group)
   const shards = routers.length
   const request = [EACH_KEY, ...call]
-  if (shards === 0 && isAsk) stream.addAllShards(via('').askUnknown(FLUSH, [EACH_SHARD, ...request]))
-  else if (shards === 0) via('').tellUnknown(FLUSH, [EACH_SHARD, ...request])
-  for (const [shard, key] of slotKeys(shards).entries()) {
+  if (shards === 0 && isAsk) stream.addAllShards(via('').askUnknown(FLUSH, [BROADCAST_TO_SHARDS, ...request]))
+  else if (shards === 0) via('').tellUnknown(FLUSH, [BROADCAST_TO_SHARDS, ...request])
+  for (const [shard, key] of oneKeyPerShard(shards).entries()) {
     if (isAsk) stream.addShard(shard, routers[shard]!.id, via(key).askUnknown(FLUSH, request))
     else via(key).tellUnknown(FLUSH, request)
   }

@@ -9,14 +9,14 @@ import { declareTraits } from '../declare-traits.ts'
 import { moduleAt } from '../pool-member.ts'
 
 /** A key's reply or error. This and the other types here are sent between nodes: the field names are fixed. */
-export type Outcome = { readonly key: string; readonly value?: unknown; readonly error?: TroupeError }
-export interface Batch {
-  outcomes: Outcome[]
+export type KeyOutcome = { readonly key: string; readonly value?: unknown; readonly error?: TroupeError }
+export interface OutcomeBatch {
+  outcomes: KeyOutcome[]
   bytes: number
 }
 export type Collector = Ref<typeof collector>
 /** A router's answer to a broadcast: the actor that collects its keys' outcomes, if there are any, and their number. */
-export interface Collected {
+export interface ShardBroadcastReply {
   readonly collector?: Collector
   readonly count: number
   /** A shard gives its own id, and a proxy those of all shards. */
@@ -25,16 +25,17 @@ export interface Collected {
 
 export const MINUTE_MS = 60_000
 const MAX_SILENT_MINUTES = 5
-const BATCH_OUTCOMES = 512
-const BATCH_BYTES = 64 * 1024
+const MAX_OUTCOMES_PER_BATCH = 512
+const MAX_BATCH_BYTES = 64 * 1024
 
-export const isFull = ({ outcomes, bytes }: Batch): boolean => outcomes.length >= BATCH_OUTCOMES || bytes >= BATCH_BYTES
+export const isBatchFull = ({ outcomes, bytes }: OutcomeBatch): boolean =>
+  outcomes.length >= MAX_OUTCOMES_PER_BATCH || bytes >= MAX_BATCH_BYTES
 
 export const collector = behavior(moduleAt(import.meta), {
   name: 'broadcast collector',
   state: (untaken: number) => ({
     untaken,
-    batches: [] as Batch[],
+    batches: [] as OutcomeBatch[],
     reader: undefined as Later<void> | undefined,
     silentMinutes: 0,
   }),
@@ -43,9 +44,9 @@ export const collector = behavior(moduleAt(import.meta), {
     else if (why !== 'moved') ctx.stop() // its outcomes are lost
   },
   handlers: {
-    add({ state }, batch: Batch): void {
+    add({ state }, batch: OutcomeBatch): void {
       const last = state.batches.at(-1)
-      if (last === undefined || isFull(last)) state.batches.push(batch)
+      if (last === undefined || isBatchFull(last)) state.batches.push(batch)
       else {
         last.outcomes.push(...batch.outcomes)
         last.bytes += batch.bytes
@@ -55,7 +56,7 @@ export const collector = behavior(moduleAt(import.meta), {
     },
     /** Replies once the collector has outcomes to take. */
     wait: (ctx): void | Later<void> => (ctx.state.batches.length > 0 ? undefined : (ctx.state.reader = ctx.later())),
-    take(ctx): { readonly outcomes: Outcome[]; readonly hasMore: boolean } {
+    take(ctx): { readonly outcomes: KeyOutcome[]; readonly hasMore: boolean } {
       const { outcomes } = ctx.state.batches.shift()!
       if ((ctx.state.untaken -= outcomes.length) === 0) ctx.stop()
       return { outcomes, hasMore: ctx.state.batches.length > 0 }

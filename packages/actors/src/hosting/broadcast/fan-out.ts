@@ -18,23 +18,30 @@ import { receiver } from '../host.ts'
 import { spawnRoot } from '../recording/recorded.ts'
 import { threadScope } from '../thread-scope.ts'
 import type { HostingThread } from '../thread.ts'
-import { type Batch, collector, type Collected, type Collector, isFull, type Outcome } from './collector.ts'
+import {
+  type OutcomeBatch,
+  collector,
+  type ShardBroadcastReply,
+  type Collector,
+  isBatchFull,
+  type KeyOutcome,
+} from './collector.ts'
 
 /** Arguments of `FLUSH`, which a shard of 0.8.0 answers with undefined. A method and its arguments follow them. */
 export const EACH_KEY = 'each key'
 /** Marks a broadcast for a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
-export const EACH_SHARD = 'each shard'
+export const BROADCAST_TO_SHARDS = 'each shard'
 
 /** For each number of shards: a list with one key of each shard. */
-const keysByCount = new Map<number, readonly string[]>()
+const sampleKeysByShardCount = new Map<number, readonly string[]>()
 
 /** Returns a key for each slot. A message with that key takes the same way as those for the slot's real keys. */
-export function slotKeys(count: number): readonly string[] {
-  if (keysByCount.has(count)) return keysByCount.get(count)!
+export function oneKeyPerShard(count: number): readonly string[] {
+  if (sampleKeysByShardCount.has(count)) return sampleKeysByShardCount.get(count)!
   const keys = new Map<number, string>()
   for (let n = 0; keys.size < count; n++) keys.set(slotOf(String(n), count), String(n))
   const bySlot = Array.from({ length: count }, (_, slot) => keys.get(slot)!)
-  return keysByCount.set(count, bySlot).get(count)!
+  return sampleKeysByShardCount.set(count, bySlot).get(count)!
 }
 
 /**
@@ -47,16 +54,16 @@ export function fanOut(
   call: readonly unknown[],
   actorOf: (key: string) => AnyRef | undefined,
   shardIds: readonly string[],
-): Later<Collected> | Collected | undefined {
+): Later<ShardBroadcastReply> | ShardBroadcastReply | undefined {
   const cell = receiver(ctx).cell!
   const { from, asker, bytes, method: route } = (ctx as unknown as Context).turn!
   if (keys.length === 0) return { count: 0, shardIds }
   const [method, ...args] = call as [string, ...unknown[]]
-  const outcomes = asker && new Outcomes(receiver(ctx).core, asker, handlerIn(method), keys.length)
+  const outcomes = asker && new OutcomeBatcher(receiver(ctx).core, asker, handlerIn(method), keys.length)
   const head = (cell.core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS | (asker ? ASKED : 0)
   const sendTo = (key: string): void => {
     const actor = actorOf(key) as ActorRef | undefined
-    const ask = outcomes && new KeyAsk(outcomes, key, cell.address)
+    const ask = outcomes && new BroadcastKeyAsk(outcomes, key, cell.address)
     if (actor !== undefined) actor.sendForward(cell, ask ?? from, ask !== undefined, method, args)
     else {
       const queue = route.interleave
@@ -69,7 +76,7 @@ export function fanOut(
   // collector.
   cell.core.scheduler.runFirst(() => keys.forEach(sendTo))
   if (outcomes === undefined) return undefined
-  const reply = ctx.later<Collected>()
+  const reply = ctx.later<ShardBroadcastReply>()
   outcomes.collector.then(
     ref => reply.resolve({ collector: ref, count: keys.length, shardIds }),
     (error: Error) => reply.reject(error),
@@ -78,28 +85,28 @@ export function fanOut(
 }
 
 /** Sends the outcomes of one fan-out to its collector, in batches. It stays on the thread of the asks. */
-class Outcomes {
+class OutcomeBatcher {
   readonly collector: Promise<Collector>
-  readonly asks: KeyAsk[] = []
+  readonly asks: BroadcastKeyAsk[] = []
   readonly core: HostingThread
   readonly broadcast: Asker
   readonly method: string
   readonly #cancelTimer: (() => void) | undefined
-  #batch: Batch | undefined = undefined
-  #missing: number
+  #batch: OutcomeBatch | undefined = undefined
+  #missingOutcomeCount: number
 
   constructor(core: HostingThread, broadcast: Asker, method: string, count: number) {
     this.core = core
     this.broadcast = broadcast
     this.method = method
-    this.#missing = count
+    this.#missingOutcomeCount = count
     this.collector = spawnRoot(threadScope(core), collector, count, { on: { thread: core.platform.thread } })
     const expire = (): void => this.asks.forEach(ask => ask.expire())
     if (broadcast.until < Infinity) this.#cancelTimer = core.later(broadcast.until - core.platform.now(), expire)
   }
-  add(outcome: Outcome, bytes: number): void {
-    if (--this.#missing === 0) this.#cancelTimer?.()
-    if (this.#batch === undefined || isFull(this.#batch)) {
+  add(outcome: KeyOutcome, bytes: number): void {
+    if (--this.#missingOutcomeCount === 0) this.#cancelTimer?.()
+    if (this.#batch === undefined || isBatchFull(this.#batch)) {
       const batch = (this.#batch = { outcomes: [], bytes: 0 })
       const send = (ref: Collector): void => {
         if (this.#batch === batch) this.#batch = undefined
@@ -118,19 +125,19 @@ class Outcomes {
 }
 
 /** The ask to one key. It needs a promise and a number only if the reply is deferred, or comes from another thread. */
-class KeyAsk implements Asker {
+class BroadcastKeyAsk implements Asker {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
   readonly startedAt: number
   readonly until: number
   settled = false
   readonly #key: string
-  readonly #outcomes: Outcomes
+  readonly #outcomes: OutcomeBatcher
   #target: Address
   #hasBegun = false
-  #relay: Relay | undefined = undefined
+  #relay: RelayedBroadcastAsk | undefined = undefined
 
-  constructor(outcomes: Outcomes, key: string, router: Address) {
+  constructor(outcomes: OutcomeBatcher, key: string, router: Address) {
     ;({ sender: this.sender, chain: this.chain, startedAt: this.startedAt, until: this.until } = outcomes.broadcast)
     this.#key = key
     this.#outcomes = outcomes
@@ -146,10 +153,10 @@ class KeyAsk implements Asker {
   }
   handle(): { thread: number; number: number } {
     this.begin()
-    return this.settled ? { thread: -1, number: -1 } : this.#defer().handle()
+    return this.settled ? { thread: -1, number: -1 } : this.#ensureRelay().handle()
   }
   expire(): void {
-    if (!this.settled) this.#defer().fire()
+    if (!this.settled) this.#ensureRelay().fire()
   }
   reply(value: unknown, from: Address): void {
     if (this.settled) return
@@ -165,15 +172,15 @@ class KeyAsk implements Asker {
   fail(error: TroupeError): void {
     if (!this.settled) this.#settle({ key: this.#key, error }, 0)
   }
-  #settle(outcome: Outcome, bytes: number): void {
+  #settle(outcome: KeyOutcome, bytes: number): void {
     this.settled = true
     if (this.#relay?.settled === false) this.#relay.settle(undefined)
     this.#outcomes.add(outcome, bytes)
   }
-  #defer(): Relay {
+  #ensureRelay(): RelayedBroadcastAsk {
     if (this.#relay !== undefined) return this.#relay
     const { core, method } = this.#outcomes
-    const relay = (this.#relay = new Relay(core, this.#target, method, this.sender, this.chain))
+    const relay = (this.#relay = new RelayedBroadcastAsk(core, this.#target, method, this.sender, this.chain))
     Object.assign(relay, { startedAt: this.startedAt, until: this.until, ran: this.#hasBegun ? 'unknown' : 'no' })
     relay.promise().then(
       value => this.reply(value, relay.target),
@@ -183,7 +190,7 @@ class KeyAsk implements Asker {
   }
 }
 /** An ask that passes a broadcast on. A leaving node waits for its answer. */
-class Relay extends Ask {
+class RelayedBroadcastAsk extends Ask {
   override get isRelay(): boolean {
     return true
   }

@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - Each member gives one entry. A shard whose outcomes do not all arrive gives one more, with the error.
-// - Replies are fetched only while the reader waits, at most `MAX_FETCHES` batches at a time.
+// - Replies are fetched only while the reader waits, at most `MAX_CONCURRENT_FETCHES` batches at a time.
 // - When the reader leaves, each collector is stopped, also one that becomes known later.
 import type { ActorRef, AskLimits } from '../../core/actors/ref.ts'
 import {
@@ -18,7 +18,7 @@ import type { NodeInfo } from '../../core/peers/node-settings.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import { unowned } from '../detached.ts'
 import type { HostingThread } from '../thread.ts'
-import { type Collected, type Collector, MINUTE_MS, type Outcome } from './collector.ts'
+import { type ShardBroadcastReply, type Collector, MINUTE_MS, type KeyOutcome } from './collector.ts'
 
 /**
  * One result of a broadcast: a member's reply, a member's error, or the error of a shard whose remaining keys are unknown.
@@ -29,8 +29,8 @@ export type MemberReply<T> =
   | { readonly key: string; readonly value?: undefined; readonly error: TroupeError; readonly shard?: undefined }
   | { readonly key?: undefined; readonly value?: undefined; readonly error: TroupeError; readonly shard: number }
 
-const MAX_FETCHES = 8
-const OLD_SHARD = 'its node runs a version of Troupe without broadcasts to groups; update it'
+const MAX_CONCURRENT_FETCHES = 8
+const SHARD_TOO_OLD_MESSAGE = 'its node runs a version of Troupe without broadcasts to groups; update it'
 
 export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
   readonly #core: HostingThread
@@ -38,22 +38,22 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
   readonly #limits: AskLimits
   readonly #collectors = new Set<Collector>()
   /** For each collector that has replies: a function that lets the next batch be fetched. */
-  readonly #fetchable: (() => void)[] = []
+  readonly #waitingFetches: (() => void)[] = []
   #replies: MemberReply<unknown>[] = []
   /** The nodes and shards that have more to give. */
-  #open = 0
-  #fetches = 0
+  #unfinishedSourceCount = 0
+  #runningFetchCount = 0
   #status: 'unread' | 'reading' | 'closed' = 'unread'
   #failure: { readonly error: unknown } | undefined = undefined
-  #wake: (() => void) | undefined = undefined
-  #keptAt: number
-  #all: Promise<MemberReply<unknown>[]> | undefined = undefined
+  #wakeReader: (() => void) | undefined = undefined
+  #lastKeepAliveAt: number
+  #allReplies: Promise<MemberReply<unknown>[]> | undefined = undefined
 
   constructor(core: HostingThread, group: string, limits: AskLimits) {
     this.#core = core
     this.#group = group
     this.#limits = limits
-    this.#keptAt = core.platform.now()
+    this.#lastKeepAliveAt = core.platform.now()
   }
 
   /** A node whose actor has ended because the node leaves is no longer a member, so it gives no entry. */
@@ -62,7 +62,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     const isLeaving = (node: NodeInfo): boolean => node.id === id && (node.state === 'leaving' || node.state === 'left')
     const hasLeft = (error: TroupeError): boolean =>
       error instanceof ActorStopped && error.ran === 'no' && this.#core.nodes.all.some(isLeaving)
-    this.#track(
+    this.#trackReplySource(
       reply.then(value => void this.#replies.push({ key, value })),
       error => hasLeft(error) || this.#replies.push({ key, error }),
     )
@@ -70,34 +70,40 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
   /** `id`: that of the shard to which the broadcast was sent. If that is lost, its replacement may answer. */
   addShard(shard: number, id: string, answer: Promise<unknown>): void {
     const name = `shard ${shard} of '${this.#group}'`
-    const read = async (collected: Collected | undefined): Promise<void> => {
-      if (collected === undefined) throw new BehaviorUnavailable(`${name}: ${OLD_SHARD}`, { ran: 'no' })
-      await this.#read(collected, true, outcomes => this.#replies.push(...(outcomes as never[])))
+    const read = async (collected: ShardBroadcastReply | undefined): Promise<void> => {
+      if (collected === undefined) throw new BehaviorUnavailable(`${name}: ${SHARD_TOO_OLD_MESSAGE}`, { ran: 'no' })
+      await this.#readCollector(collected, true, outcomes => this.#replies.push(...(outcomes as never[])))
       if (collected.shardIds[0] !== id) throw new ActorStopped(`${name} was lost with its keys`, { ran: 'unknown' })
     }
-    this.#track((answer as Promise<Collected | undefined>).then(read), error => this.#replies.push({ shard, error }))
+    this.#trackReplySource((answer as Promise<ShardBroadcastReply | undefined>).then(read), error =>
+      this.#replies.push({ shard, error }),
+    )
   }
   /** Takes the answer of a proxy, whose outcomes are the answers of all shards. */
   addAllShards(answer: Promise<unknown>): void {
-    const read = (collected: Collected): Promise<void> =>
-      this.#read(collected, false, outcomes => {
+    const read = (collected: ShardBroadcastReply): Promise<void> =>
+      this.#readCollector(collected, false, outcomes => {
         for (const { key, value, error } of outcomes) {
           const shard = slotOf(key, collected.count)
           this.addShard(shard, collected.shardIds[shard]!, error ? Promise.reject(error) : Promise.resolve(value))
         }
       })
-    this.#track((answer as Promise<Collected>).then(read), error => (this.#failure = { error }))
+    this.#trackReplySource((answer as Promise<ShardBroadcastReply>).then(read), error => (this.#failure = { error }))
   }
-  #track(part: Promise<void>, onError: (error: TroupeError) => unknown): void {
-    this.#open++
+  #trackReplySource(part: Promise<void>, onError: (error: TroupeError) => unknown): void {
+    this.#unfinishedSourceCount++
     void part.catch(onError).then(() => {
-      this.#open--
-      this.#wake?.()
+      this.#unfinishedSourceCount--
+      this.#wakeReader?.()
     })
   }
 
   /** Takes all outcomes of a collector. With `isPaced`, it does so only as the reader needs them. */
-  async #read({ collector, count }: Collected, isPaced: boolean, take: (outcomes: Outcome[]) => void): Promise<void> {
+  async #readCollector(
+    { collector, count }: ShardBroadcastReply,
+    isPaced: boolean,
+    take: (outcomes: KeyOutcome[]) => void,
+  ): Promise<void> {
     if (collector === undefined) return
     const { deadline = this.#core.limits.askDeadline, signal } = this.#limits
     const bound = collector as unknown as ActorRef
@@ -108,11 +114,12 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     try {
       for (let hasMore = false; count > 0 && isWanted();) {
         if (!hasMore) await ask.wait()
-        if (isPaced && isWanted()) await new Promise<void>(fetch => (this.#fetchable.push(fetch), this.#wake?.()))
+        if (isPaced && isWanted())
+          await new Promise<void>(fetch => (this.#waitingFetches.push(fetch), this.#wakeReader?.()))
         if (!isWanted()) break
-        const batch = await ask.take().finally(() => isPaced && (this.#fetches--, this.#wake?.()))
+        const batch = await ask.take().finally(() => isPaced && (this.#runningFetchCount--, this.#wakeReader?.()))
         take(batch.outcomes)
-        this.#wake?.()
+        this.#wakeReader?.()
         count -= batch.outcomes.length
         hasMore = batch.hasMore
       }
@@ -128,38 +135,43 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     if (this.#status !== 'unread') throw new InvalidCall('broadcast: its replies can be read only once')
     this.#status = 'reading'
     try {
-      while (this.#open > 0 || this.#replies.length > 0) {
-        for (; this.#fetches < MAX_FETCHES && this.#fetchable.length > 0; this.#fetches++) this.#fetchable.shift()!()
+      while (this.#unfinishedSourceCount > 0 || this.#replies.length > 0) {
+        for (
+          ;
+          this.#runningFetchCount < MAX_CONCURRENT_FETCHES && this.#waitingFetches.length > 0;
+          this.#runningFetchCount++
+        )
+          this.#waitingFetches.shift()!()
         if (this.#replies.length === 0)
-          await this.#core.noted(new Promise<void>(wake => (this.#wake = wake)), 'the replies to a broadcast')
+          await this.#core.noted(new Promise<void>(wake => (this.#wakeReader = wake)), 'the replies to a broadcast')
         const replies = this.#replies
         this.#replies = []
         for (const reply of replies) {
-          this.#check()
+          this.#throwIfFailedOrKeepAlive()
           yield reply
         }
       }
-      this.#check()
+      this.#throwIfFailedOrKeepAlive()
     } finally {
       this.#status = 'closed'
-      for (const fetch of this.#fetchable.splice(0)) fetch()
+      for (const fetch of this.#waitingFetches.splice(0)) fetch()
       for (const collector of this.#collectors) stopCollector({ collector })
     }
   }
   /** Throws if the whole broadcast has failed. Otherwise keeps the collectors alive. */
-  #check(): void {
+  #throwIfFailedOrKeepAlive(): void {
     const { signal } = this.#limits
     if (signal?.aborted)
       throw new Aborted('broadcast: its signal was aborted', { cause: signal.reason, ran: 'unknown' })
     if (this.#failure !== undefined) throw this.#failure.error
-    if (this.#core.platform.now() - this.#keptAt < MINUTE_MS) return
-    this.#keptAt = this.#core.platform.now()
+    if (this.#core.platform.now() - this.#lastKeepAliveAt < MINUTE_MS) return
+    this.#lastKeepAliveAt = this.#core.platform.now()
     for (const collector of this.#collectors) unowned(collector).tell.keep()
   }
 
   // oxlint-disable-next-line unicorn/no-thenable -- `await broadcast(…)` works as it does for a pool
   then<A, B>(onValue?: (all: MemberReply<unknown>[]) => A, onError?: (error: unknown) => B): Promise<A | B> {
-    return (this.#all ??= this.#readAll()).then(onValue, onError)
+    return (this.#allReplies ??= this.#readAll()).then(onValue, onError)
   }
   async #readAll(): Promise<MemberReply<unknown>[]> {
     const all: MemberReply<unknown>[] = []
@@ -173,7 +185,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
 
 /** Stops the actor that collects a broadcast's replies, given a router's answer, even one that has come too late. */
 export function stopCollector(answer: unknown): void {
-  const collector = (answer as Collected | undefined)?.collector
+  const collector = (answer as ShardBroadcastReply | undefined)?.collector
   if (collector !== undefined)
     unowned(collector)
       .stop({ drain: false })

@@ -23,7 +23,12 @@ export function followersToShare(ctx: Sends, ref: AnyRef, to: string, withListen
   return feedOf(ctx, ref)?.share(to, mayShareListener) ?? []
 }
 /** Subscribes the followers of another replica to a key's actor on this thread, after its event number `since`. */
-export function admitFollowers(ctx: Sends, ref: AnyRef, followers: readonly FollowerWire[], since?: number): void {
+export function addInheritedFollowers(
+  ctx: Sends,
+  ref: AnyRef,
+  followers: readonly FollowerWire[],
+  since?: number,
+): void {
   const cell = localCell(ctx, ref)
   if (cell !== undefined) Feed.of(cell.core.platform, cell).inherit(followers, since)
 }
@@ -31,7 +36,7 @@ export function admitFollowers(ctx: Sends, ref: AnyRef, followers: readonly Foll
  * For a key that another node serves: sends its listeners there, unless its actor here has messages left. Returns the
  * number of that actor's latest event.
  */
-export function releaseListeners(ctx: Sends, ref: AnyRef): number {
+export function redirectListeners(ctx: Sends, ref: AnyRef): number {
   const [cell, feed] = [localCell(ctx, ref), feedOf(ctx, ref)]
   if (feed !== undefined && !cell!.mailbox?.count && openTurns(cell!).length === 0) feed.redirect('listeners')
   return feed?.history.last ?? 0

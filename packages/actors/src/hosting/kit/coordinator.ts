@@ -16,25 +16,25 @@ import { isDrained, isStoppingAll, nodesWithCode } from '../nodes/node-facts.ts'
 import { behaviorNamed, spawnRoot } from '../recording/recorded.ts'
 import { retryLog } from '../retry.ts'
 import { type Site, sites, stopOrphans, unpipe } from '../routing/routing.ts'
-import type { GroupSettings, HostParts, RouterTable } from './definition.ts'
+import type { GroupSettings, KeyedHostBehaviors, RouterTable } from './definition.ts'
 
 const RETRY_DELAY_MS = 200
 /** The range of the scores by which nodes compete for a router. */
-const HASH_RANGE = 2 ** 30
+const RENDEZVOUS_SCORE_RANGE = 2 ** 30
 
-interface State extends RouterTable {
+interface CoordinatorState extends RouterTable {
   /** For each router, by index: the node and thread that it was last sent to. */
   readonly targets: Map<number, string>
   /** The indexes of the routers that have ended, and are not replaced yet. */
   readonly lost: Set<number>
 }
-type Ctx = Context<State>
+type CoordinatorContext = Context<CoordinatorState>
 
-export function defineCoordinator(meta: ImportMeta, parts: HostParts): AnyBehavior {
+export function defineCoordinator(meta: ImportMeta, parts: KeyedHostBehaviors): AnyBehavior {
   const coordinator = behavior(meta, {
     name: `${parts.definition.name} coordinator`,
-    state: (table: RouterTable): State => ({ ...table, targets: new Map(), lost: new Set() }),
-    started(ctx: Ctx) {
+    state: (table: RouterTable): CoordinatorState => ({ ...table, targets: new Map(), lost: new Set() }),
+    started(ctx: CoordinatorContext) {
       unpipe(ctx)
       ctx.state.targets.clear() // the results of moves that are under way may be lost with the old node
       for (const [index, router] of ctx.state.routers.entries()) if (router) ctx.watch(router, 'ended', index)
@@ -42,16 +42,16 @@ export function defineCoordinator(meta: ImportMeta, parts: HostParts): AnyBehavi
       ctx.after(0, 'reconcile')
     },
     handlers: {
-      table: ({ state: { settings, routers } }: Ctx): RouterTable => ({ settings, routers }),
-      ended(ctx: Ctx, index: number, { actor }: Ended): void {
+      table: ({ state: { settings, routers } }: CoordinatorContext): RouterTable => ({ settings, routers }),
+      ended(ctx: CoordinatorContext, index: number, { actor }: Ended): void {
         if (ctx.state.routers[index]?.id !== actor) return
         ctx.state.lost.add(index)
         ctx.after(0, 'reconcile')
       },
-      moved(ctx: Ctx, index: number, needsRetry: boolean): void {
+      moved(ctx: CoordinatorContext, index: number, needsRetry: boolean): void {
         if (needsRetry && ctx.state.targets.delete(index)) ctx.after(RETRY_DELAY_MS, 'reconcile')
       },
-      async reconcile(ctx: Ctx): Promise<void> {
+      async reconcile(ctx: CoordinatorContext): Promise<void> {
         if (isStoppingAll(ctx)) return
         const [retries, task] = [retryLog(ctx), `place the routers of '${ctx.state.settings.group}'`]
         try {
@@ -71,7 +71,7 @@ export function defineCoordinator(meta: ImportMeta, parts: HostParts): AnyBehavi
 }
 
 /** Returns the nodes that are up, take actors, and have imported both the host and the group's behavior. */
-export async function nodesForRouters(by: Sends, parts: HostParts, { names }: GroupSettings): Promise<Site[]> {
+export async function nodesForRouters(by: Sends, parts: KeyedHostBehaviors, { names }: GroupSettings): Promise<Site[]> {
   while ('inner' in names) names = names.inner
   const lists = await Promise.all([names.name, parts.coordinator.name].map(name => nodesWithCode(by, name)))
   const takesActors = ({ state, self }: Site): boolean => state === 'up' && !(self && isDrained(by))
@@ -79,7 +79,7 @@ export async function nodesForRouters(by: Sends, parts: HostParts, { names }: Gr
   return nodes.toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-async function reconcile(ctx: Ctx, parts: HostParts): Promise<void> {
+async function reconcile(ctx: CoordinatorContext, parts: KeyedHostBehaviors): Promise<void> {
   const { settings, routers, targets, lost } = ctx.state
   const nodes = await nodesForRouters(ctx, parts, settings)
   if (nodes.length === 0 || isDrained(ctx)) return // a change of the nodes, or this actor's move, brings the next round
@@ -90,7 +90,7 @@ async function reconcile(ctx: Ctx, parts: HostParts): Promise<void> {
   // A suspect node may come back, and then its routers should not have been sent away.
   const mayMove = sites(ctx).every(({ state }) => state !== 'suspect')
   const rounds = settings.routers.map(async (router, index) => {
-    const [site, on] = placeOf(ctx, parts, router, nodes)
+    const [site, on] = chooseRouterLocation(ctx, parts, router, nodes)
     const target = `${site.id} ${on.thread}`
     if (routers[index] === undefined || lost.has(index)) {
       const name = JSON.stringify([settings.group, router])
@@ -107,7 +107,12 @@ async function reconcile(ctx: Ctx, parts: HostParts): Promise<void> {
   for (const round of await Promise.allSettled(rounds)) if (round.status === 'rejected') throw round.reason
 }
 
-function placeOf(ctx: Ctx, { definition }: HostParts, router: string, nodes: readonly Site[]): [Site, Place] {
+function chooseRouterLocation(
+  ctx: CoordinatorContext,
+  { definition }: KeyedHostBehaviors,
+  router: string,
+  nodes: readonly Site[],
+): [Site, Place] {
   const { group, options } = ctx.state.settings
   let wanted: { node?: string; thread?: number | undefined } = {}
   try {
@@ -116,7 +121,7 @@ function placeOf(ctx: Ctx, { definition }: HostParts, router: string, nodes: rea
     ctx.log.error(`'${definition.name}' could not place the router '${router}' of '${group}': ${messageOf(error)}`)
   }
   // Rendezvous hashing: only the routers of a node that comes or goes change their node.
-  const score = ({ name }: Site): number => slotOf(`${group} ${router} ${name}`, HASH_RANGE)
+  const score = ({ name }: Site): number => slotOf(`${group} ${router} ${name}`, RENDEZVOUS_SCORE_RANGE)
   const site = nodes.find(({ name }) => name === wanted.node) ?? nodes.reduce((a, b) => (score(b) > score(a) ? b : a))
   const { name, threads } = site
   const thread = [0, ...threads].find(one => one === wanted.thread) ?? threads[slotOf(router, threads.length)]!

@@ -55,7 +55,7 @@ export interface RouterTable {
 }
 
 /** A host's definition, with the behaviors that `keyedHost` makes of it. */
-export interface HostParts {
+export interface KeyedHostBehaviors {
   readonly definition: KeyedHost<GroupSettings['options']>
   proxy: Behavior<[group: string], unknown, unknown>
   coordinator: AnyBehavior
@@ -65,7 +65,7 @@ export interface HostParts {
 /** Returns this thread's proxy of a group. Its `open` replies with the group's settings once all routers run. */
 export function localProxy(
   by: Sends,
-  { proxy }: HostParts,
+  { proxy }: KeyedHostBehaviors,
   group: string,
 ): Ref<{ open(settings: GroupSettings): GroupSettings }> {
   const { core, cell } = receiver(by)

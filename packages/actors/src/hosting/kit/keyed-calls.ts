@@ -10,32 +10,33 @@ import { messageOf, type TroupeError } from '../../core/errors.ts'
 import { detached } from '../detached.ts'
 import { deadLetter } from '../routing/dead-letter.ts'
 
-const KEEP_MS = 300_000
+const OUTCOME_RETENTION_MS = 300_000
 
 type Outcome = { readonly value: unknown } | { readonly error: TroupeError }
-interface FirstCall {
+interface IdempotentCallRecord {
   readonly at: number
   readonly digest: string | undefined
   outcome?: Outcome
   /** The asks that wait for the outcome. */
   readonly waiting: Later<unknown>[]
 }
-export interface KeyedCalls {
+export interface IdempotentCallTable {
   /** The first call of each actor, handler and idempotency key, the oldest first. */
-  readonly calls: Map<string, FirstCall>
+  readonly calls: Map<string, IdempotentCallRecord>
 }
-type Ctx = Context<KeyedCalls>
+type RouterContext = Context<IdempotentCallTable>
 
-const idOf = (actorId: string, { handler, key }: RoutedCall): string => JSON.stringify([actorId, handler, key!.key])
+const idempotentCallIdOf = (actorId: string, { handler, key }: RoutedCall): string =>
+  JSON.stringify([actorId, handler, key!.key])
 
 /** True if the router has passed on a call with the same idempotency key. */
-export function isRepeat({ calls }: KeyedCalls, actorId: string, call: RoutedCall): boolean {
-  return call.key !== undefined && calls.has(idOf(actorId, call))
+export function isRepeatedCall({ calls }: IdempotentCallTable, actorId: string, call: RoutedCall): boolean {
+  return call.key !== undefined && calls.has(idempotentCallIdOf(actorId, call))
 }
 
-/** Runs the turn's call, or gives it the outcome of the first one. The router's handler `settled` must be `noteOutcome`. */
-export function runOnce(
-  ctx: Ctx,
+/** Runs the turn's call, or gives it the outcome of the first one. The router's handler `settled` must be `recordCallOutcome`. */
+export function runCallOnce(
+  ctx: RouterContext,
   actorId: string,
   actor: Ref<Record<string, (...args: unknown[]) => unknown>>,
   call: RoutedCall,
@@ -43,24 +44,26 @@ export function runOnce(
 ): Later<unknown> {
   const [{ calls }, now, reply] = [ctx.state, ctx.elapsed(), ctx.later<unknown>()]
   for (const [old, { at, outcome }] of calls) {
-    if (now - at <= KEEP_MS || outcome === undefined) break
+    if (now - at <= OUTCOME_RETENTION_MS || outcome === undefined) break
     calls.delete(old)
   }
-  const id = idOf(actorId, call)
+  const id = idempotentCallIdOf(actorId, call)
   const isTell = (ctx as unknown as CoreContext).turn!.asker === undefined
   const known = calls.get(id)
   const first = known && { digest: known.digest, hasReply: true }
-  const decision = decideRepeat(key, { first, remembersMs: Math.min(now, KEEP_MS) })
+  const decision = decideRepeat(key, { first, remembersMs: Math.min(now, OUTCOME_RETENTION_MS) })
   if (decision.action === 'refuse') {
-    if (isTell) reportTell(ctx, id, decision.error)
+    if (isTell) reportFailedTell(ctx, id, decision.error)
     reply.reject(decision.error)
   } else if (decision.action === 'replay') {
     if (decision.warning !== undefined) ctx.log.warn(decision.warning)
     if (known!.outcome === undefined) known!.waiting.push(reply)
-    else answer(reply, known!.outcome)
+    else replyWithOutcome(reply, known!.outcome)
   } else {
     // Detached, because a repeat may need the reply after the first caller has given up.
-    const asked = detached(actor).with({ caller: call.caller, deadline: KEEP_MS }).ask[call.handler]!(...call.args)
+    const asked = detached(actor).with({ caller: call.caller, deadline: OUTCOME_RETENTION_MS }).ask[call.handler]!(
+      ...call.args,
+    )
     calls.set(id, { at: now, digest: key.digest ?? key.softDigest, waiting: [reply] })
     const outcome = asked.then(
       value => ({ value }),
@@ -71,19 +74,19 @@ export function runOnce(
   return reply
 }
 
-export function noteOutcome(ctx: Ctx, id: string, isTell: boolean, outcome: Outcome): void {
+export function recordCallOutcome(ctx: RouterContext, id: string, isTell: boolean, outcome: Outcome): void {
   const first = ctx.state.calls.get(id)!
   first.outcome = outcome
-  for (const reply of first.waiting.splice(0)) answer(reply, outcome)
+  for (const reply of first.waiting.splice(0)) replyWithOutcome(reply, outcome)
   if (!('error' in outcome)) return
   if (outcome.error.ran === 'no') ctx.state.calls.delete(id)
-  if (isTell) reportTell(ctx, id, outcome.error)
+  if (isTell) reportFailedTell(ctx, id, outcome.error)
 }
-function answer(reply: Later<unknown>, outcome: Outcome): void {
+function replyWithOutcome(reply: Later<unknown>, outcome: Outcome): void {
   if ('error' in outcome) reply.reject(outcome.error)
   else reply.resolve(outcome.value)
 }
-function reportTell(ctx: Ctx, id: string, error: TroupeError): void {
+function reportFailedTell(ctx: RouterContext, id: string, error: TroupeError): void {
   const [actorId, handler] = JSON.parse(id) as [string, string]
   if (error.ran !== 'yes') deadLetter(ctx, actorId, handler, 'lost', { detail: messageOf(error), ran: error.ran })
 }

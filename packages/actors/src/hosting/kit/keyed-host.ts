@@ -11,17 +11,17 @@ import { checkOptions } from '../../client/check-options.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { BehaviorUnavailable, describeValue, InvalidCall } from '../../core/errors.ts'
 import { announceGroup, hosted, type Hosted, type Keyed, keyed, maintainIndex, openStoreFor } from '../hosted.ts'
-import { checkSucceeds } from '../nodes/node-facts.ts'
+import { checkCanUpgradeOlderNodes } from '../nodes/node-facts.ts'
 import { namesIn } from '../recording/recorded.ts'
 import { isEqualValue } from '../values.ts'
 import { defineCoordinator, nodesForRouters } from './coordinator.ts'
-import { type GroupSettings, type HostParts, type KeyedHost, localProxy } from './definition.ts'
+import { type GroupSettings, type KeyedHostBehaviors, type KeyedHost, localProxy } from './definition.ts'
 import { defineProxy } from './proxy.ts'
 import { defineRouter } from './router.ts'
 
 /** How long a spawn waits for the group's routers. It is long enough to replace those of a lost node. */
 const OPEN_DEADLINE_MS = 60_000
-const DEFINITION_RULES = {
+const KEYED_HOST_OPTION_RULES = {
   name: 'name',
   routers: 'function',
   routerOf: 'function',
@@ -43,18 +43,18 @@ export function keyedHost<Options extends object = object>(
   group: string,
   ...options: object extends Options ? [options?: Options & { init?: unknown }] : [Options & { init?: unknown }]
 ) => Hosted<Keyed<B>> {
-  checkOptions('keyedHost', definition, DEFINITION_RULES)
+  checkOptions('keyedHost', definition, KEYED_HOST_OPTION_RULES)
   if (definition?.name === undefined || definition.routers === undefined)
     throw new InvalidCall('keyedHost: the definition needs a name, and the function routers')
-  const parts = { definition } as unknown as HostParts
+  const parts = { definition } as unknown as KeyedHostBehaviors
   parts.proxy = defineProxy(meta, parts)
   parts.router = defineRouter(meta, parts)
   parts.coordinator = defineCoordinator(meta, parts)
-  return (behavior, group, ...[options]) => hostGroup(parts, behavior, group, options ?? {})
+  return (behavior, group, ...[options]) => defineHostedGroup(parts, behavior, group, options ?? {})
 }
 
-function hostGroup<B extends AnyBehavior>(
-  parts: HostParts,
+function defineHostedGroup<B extends AnyBehavior>(
+  parts: KeyedHostBehaviors,
   inner: B,
   group: string,
   options: GroupSettings['options'],
@@ -74,7 +74,7 @@ function hostGroup<B extends AnyBehavior>(
   return hosted(async (system, spawned) => {
     if (spawned.name !== undefined || spawned.on !== undefined || spawned.pinned)
       throw new InvalidCall(`${call}: leave out on, pinned and name: the host places and names its actors`)
-    checkSucceeds(system, inner)
+    checkCanUpgradeOlderNodes(system, inner)
     const nodes = await nodesForRouters(system, parts, settings)
     if (nodes.length === 0) throw new BehaviorUnavailable(`${call}: no node that hosts actors has imported it`)
     for (const router of routers) definition.place?.(router, nodes, options) // a mistake in it rejects this spawn

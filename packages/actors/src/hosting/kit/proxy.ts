@@ -15,36 +15,36 @@ import { spawnOnWorker } from '../nodes/spawn-on-worker.ts'
 import { retry, retryLog } from '../retry.ts'
 import { isGone } from '../routing/routing.ts'
 import { turnAway } from '../routing/turn-away.ts'
-import { type GroupSettings, type HostParts, refuseCall, type RouterTable } from './definition.ts'
+import { type GroupSettings, type KeyedHostBehaviors, refuseCall, type RouterTable } from './definition.ts'
 
 const RETRY_DELAY_MS = 50
 /** How long a proxy that has never reached its group looks for it. A lost coordinator is replaced sooner. */
 const LOOKUP_TIMEOUT_MS = 4_000
 
-interface State {
+interface ProxyState {
   readonly group: string
   table?: RouterTable
   coordinator?: Ref<{ table(): RouterTable }> | undefined
 }
-type Ctx = Context<State>
+type ProxyContext = Context<ProxyState>
 
-export function defineProxy(meta: ImportMeta, parts: HostParts): HostParts['proxy'] {
+export function defineProxy(meta: ImportMeta, parts: KeyedHostBehaviors): KeyedHostBehaviors['proxy'] {
   const { name, idempotencyKeys = false } = parts.definition
   const proxy = behavior(meta, {
     name: `${name} proxy`,
-    state: (group: string): State => ({ group }),
+    state: (group: string): ProxyState => ({ group }),
     handlers: {
-      route: (ctx: Ctx, key: string, method: string, ...args: unknown[]) =>
-        relay(ctx, parts, 'route', key, [method, ...args]),
-      stopKey: (ctx: Ctx, key: string, drain: boolean) => relay(ctx, parts, 'stopKey', key, [drain]),
-      async open(ctx: Ctx, settings: GroupSettings): Promise<GroupSettings> {
+      route: (ctx: ProxyContext, key: string, method: string, ...args: unknown[]) =>
+        forwardToRouter(ctx, parts, 'route', key, [method, ...args]),
+      stopKey: (ctx: ProxyContext, key: string, drain: boolean) => forwardToRouter(ctx, parts, 'stopKey', key, [drain]),
+      async open(ctx: ProxyContext, settings: GroupSettings): Promise<GroupSettings> {
         ctx.state.table ??= { settings, routers: settings.routers.map(() => undefined) }
-        await fetchTable(ctx, parts, () => ctx.state.table!.routers.every(router => router !== undefined))
+        await fetchRouterTable(ctx, parts, () => ctx.state.table!.routers.every(router => router !== undefined))
         return ctx.state.table.settings
       },
-      async coordinatorEnded(ctx: Ctx): Promise<void> {
+      async coordinatorEnded(ctx: ProxyContext): Promise<void> {
         ctx.state.coordinator = undefined
-        await fetchTable(ctx, parts, () => ctx.state.coordinator !== undefined || isDrained(ctx))
+        await fetchRouterTable(ctx, parts, () => ctx.state.coordinator !== undefined || isDrained(ctx))
       },
     },
     options: {
@@ -59,10 +59,16 @@ export function defineProxy(meta: ImportMeta, parts: HostParts): HostParts['prox
   return proxy
 }
 
-async function relay(ctx: Ctx, parts: HostParts, handler: string, key: string, rest: unknown[]): Promise<unknown> {
+async function forwardToRouter(
+  ctx: ProxyContext,
+  parts: KeyedHostBehaviors,
+  handler: string,
+  key: string,
+  rest: unknown[],
+): Promise<unknown> {
   const { state } = ctx
   const hasTable = (): boolean => state.table !== undefined
-  if (!hasTable() && !(await fetchTable(ctx, parts, hasTable, LOOKUP_TIMEOUT_MS))) return turnAway(ctx)
+  if (!hasTable() && !(await fetchRouterTable(ctx, parts, hasTable, LOOKUP_TIMEOUT_MS))) return turnAway(ctx)
   const { settings } = state.table!
   let index: number
   try {
@@ -75,7 +81,7 @@ async function relay(ctx: Ctx, parts: HostParts, handler: string, key: string, r
     const router = state.table!.routers[index]
     return router !== undefined && !isGone(ctx, router)
   }
-  if (!isReachable() && !(await fetchTable(ctx, parts, isReachable))) return turnAway(ctx)
+  if (!isReachable() && !(await fetchRouterTable(ctx, parts, isReachable))) return turnAway(ctx)
   const { routers } = state.table!
   ctx.forward(routers[index]!, handler as 'route', key, ...(rest as [string]))
   direct(ctx, routers, next => {
@@ -88,7 +94,11 @@ async function relay(ctx: Ctx, parts: HostParts, handler: string, key: string, r
   return undefined
 }
 
-function routerIndex({ definition }: HostParts, { group, routers, options }: GroupSettings, key: string): number {
+function routerIndex(
+  { definition }: KeyedHostBehaviors,
+  { group, routers, options }: GroupSettings,
+  key: string,
+): number {
   if (definition.routerOf === undefined) return slotOf(key, routers.length)
   const index = routers.indexOf(definition.routerOf(key, options)!)
   if (index >= 0) return index
@@ -96,7 +106,12 @@ function routerIndex({ definition }: HostParts, { group, routers, options }: Gro
 }
 
 /** Asks the coordinator for the table until `isDone`. Returns false if the time is up, or the system closes. */
-async function fetchTable(ctx: Ctx, parts: HostParts, isDone: () => boolean, within = Infinity): Promise<boolean> {
+async function fetchRouterTable(
+  ctx: ProxyContext,
+  parts: KeyedHostBehaviors,
+  isDone: () => boolean,
+  within = Infinity,
+): Promise<boolean> {
   const { state, signal } = ctx
   const [retries, task] = [retryLog(ctx), `reach the coordinator of '${state.group}'`]
   const attempt = async (): Promise<boolean> => {
@@ -104,7 +119,7 @@ async function fetchTable(ctx: Ctx, parts: HostParts, isDone: () => boolean, wit
     try {
       const find = () => ctx.lookup(parts.coordinator, state.group)
       const spawn = () => spawnOnWorker(ctx, parts.coordinator, state.table, state.group)
-      const found = (await (state.table === undefined ? find() : findOrSpawn(find, spawn))) as State['coordinator']
+      const found = (await (state.table === undefined ? find() : findOrSpawn(find, spawn))) as ProxyState['coordinator']
       if (found === undefined) return false
       state.table = await detached(found).ask.table()
       ctx.watch((state.coordinator = found), 'coordinatorEnded')

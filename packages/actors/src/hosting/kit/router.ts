@@ -16,48 +16,56 @@ import { retry } from '../retry.ts'
 import { handOver } from '../routing/hand-over.ts'
 import { isGone, registerRouter, stopOrphans } from '../routing/routing.ts'
 import { turnAway } from '../routing/turn-away.ts'
-import { type GroupSettings, type HostParts, localProxy, refuseCall } from './definition.ts'
-import { isRepeat, type KeyedCalls, noteOutcome, runOnce } from './keyed-calls.ts'
+import { type GroupSettings, type KeyedHostBehaviors, localProxy, refuseCall } from './definition.ts'
+import { isRepeatedCall, type IdempotentCallTable, recordCallOutcome, runCallOnce } from './keyed-calls.ts'
 
 /** The pause before the router again fetches the actors that have not followed it. */
-const FETCH_DELAY_MS = 1_000
+const ACTOR_FETCH_RETRY_MS = 1_000
 /** A forwarded ask is limited only by its own deadline. */
-const INTERLEAVED = { interleave: true, deadline: Infinity }
+const FORWARDING_HANDLER_RULES = { interleave: true, deadline: Infinity }
 
 type Actor = Ref<Record<string, (...args: unknown[]) => unknown>>
-interface State extends KeyedCalls {
+interface RouterState extends IdempotentCallTable {
   readonly index: number
   readonly actors: Map<string, Actor>
   /** The keys whose actors are stopping. */
   readonly ending: Set<string>
 }
-type Ctx = Context<State>
+type RouterContext = Context<RouterState>
 
-export function defineRouter(meta: ImportMeta, parts: HostParts): HostParts['router'] {
+export function defineRouter(meta: ImportMeta, parts: KeyedHostBehaviors): KeyedHostBehaviors['router'] {
   const name = `${parts.definition.name} router`
   const router = composed<GroupSettings, AnyBehavior>(meta, name, (inner, settings) => ({
-    state: (index: number): State => ({ index, actors: new Map(), ending: new Set(), calls: new Map() }),
+    state: (index: number): RouterState => ({ index, actors: new Map(), ending: new Set(), calls: new Map() }),
     // The snapshot omits the actors that move with the router, as they get new refs, which `started` fills in.
-    snapshot: (state: State) => ({ ...state, actors: new Map([...state.actors].filter(([, one]) => !isCarried(one))) }),
-    restore: (state: State) => state,
-    upgrade: (_from: number, state: State) => state,
-    started: (ctx: Ctx, why: string) => start(ctx, parts, inner, settings, why),
+    snapshot: (state: RouterState) => ({
+      ...state,
+      actors: new Map([...state.actors].filter(([, one]) => !isCarried(one))),
+    }),
+    restore: (state: RouterState) => state,
+    upgrade: (_from: number, state: RouterState) => state,
+    started: (ctx: RouterContext, why: string) => start(ctx, parts, inner, settings, why),
     handlers: {
-      route: (ctx: Ctx, key: string, method: string, ...args: unknown[]) =>
+      route: (ctx: RouterContext, key: string, method: string, ...args: unknown[]) =>
         route(ctx, parts, inner, settings, key, method, args),
-      stopKey: (ctx: Ctx, key: string, drain: boolean) => stopKey(ctx, settings, key, drain),
-      ended(ctx: Ctx, key: string): void {
+      stopKey: (ctx: RouterContext, key: string, drain: boolean) => stopKey(ctx, settings, key, drain),
+      ended(ctx: RouterContext, key: string): void {
         ctx.state.actors.delete(key)
         ctx.state.ending.delete(key)
         // Messages that are released last are handled first, so those that the actor has returned precede newer ones.
         for (const parked of [key, returnedOf(key)]) keyGate(ctx, settings.group).release(parked)
       },
-      settled: noteOutcome,
+      settled: recordCallOutcome,
     },
-    options: { route: INTERLEAVED, stopKey: INTERLEAVED, ended: INTERLEAVED, settled: INTERLEAVED },
+    options: {
+      route: FORWARDING_HANDLER_RULES,
+      stopKey: FORWARDING_HANDLER_RULES,
+      ended: FORWARDING_HANDLER_RULES,
+      settled: FORWARDING_HANDLER_RULES,
+    },
     supervision: { onFault: 'resume' }, // a restart would forget the actors
   }))
-  declareTraits<State, GroupSettings>(router, {
+  declareTraits<RouterState, GroupSettings>(router, {
     label: 'router',
     router: true,
     internal: true,
@@ -75,15 +83,15 @@ export function defineRouter(meta: ImportMeta, parts: HostParts): HostParts['rou
 }
 
 async function start(
-  ctx: Ctx,
-  parts: HostParts,
+  ctx: RouterContext,
+  parts: KeyedHostBehaviors,
   inner: AnyBehavior,
   settings: GroupSettings,
   why: string,
 ): Promise<void> {
   const { state, signal } = ctx
   const { group } = settings
-  for (const [key, child] of carriedKeys(ctx)) adopt(ctx, key, child)
+  for (const [key, child] of carriedKeys(ctx)) registerKeyActor(ctx, key, child)
   ctx.elapsed() // starts the clock, which says for how long the router has known all idempotency keys
   registerRouter(ctx, keyed(ctx, inner, parts.proxy, group))
   localProxy(ctx, parts, group).tell.open(settings)
@@ -98,16 +106,16 @@ async function start(
     while (actors.length > 0) if ((await fetchKeys(ctx, actors.splice(-MAX_BATCH_KEYS))) !== 'done') isDone = false
     return isDone
   }
-  retry({ every: FETCH_DELAY_MS, signal }, fetchAll).catch(() => {}) // the router has moved again, or has ended
+  retry({ every: ACTOR_FETCH_RETRY_MS, signal }, fetchAll).catch(() => {}) // the router has moved again, or has ended
 }
-function adopt(ctx: Ctx, key: string, actor: Actor): void {
+function registerKeyActor(ctx: RouterContext, key: string, actor: Actor): void {
   ctx.state.actors.set(key, actor)
   ctx.watch(actor, 'ended', key)
 }
 
 function route(
-  ctx: Ctx,
-  { definition, proxy }: HostParts,
+  ctx: RouterContext,
+  { definition, proxy }: KeyedHostBehaviors,
   inner: AnyBehavior,
   { group, options }: GroupSettings,
   key: string,
@@ -116,12 +124,12 @@ function route(
 ): unknown {
   const { actors, ending } = ctx.state
   const gate = keyGate(ctx, group)
-  if (method === FLUSH) return args[0] === ACTOR_ENDS ? confirmEnd(ctx, key, args[1] as string) : undefined
+  if (method === FLUSH) return args[0] === ACTOR_ENDS ? confirmKeyActorStop(ctx, key, args[1] as string) : undefined
   if (method === RETURNED) {
     if (actors.get(key)?.id === args[0]) return gate.hold(ctx, returnedOf(key))
     ;[, method, ...args] = args as [string, string, ...unknown[]]
   }
-  if (gate.trySpill(ctx, key)) return undefined
+  if (gate.tryQueueBehindSpilled(ctx, key)) return undefined
   // The actor may have stayed behind on a node that is now lost.
   if (actors.has(key) && isGone(ctx, actors.get(key)!)) ending.add(key)
   if (ending.has(key)) return gate.hold(ctx, key)
@@ -129,11 +137,11 @@ function route(
   const call = definition.admit !== undefined || definition.idempotencyKeys ? readCall(method, args) : undefined
   try {
     // A repeated idempotent call is always admitted, or its caller would conclude that the first call has not run.
-    if (call?.handler.startsWith('~') === false && !isRepeat(ctx.state, `${group}/${key}`, call))
+    if (call?.handler.startsWith('~') === false && !isRepeatedCall(ctx.state, `${group}/${key}`, call))
       definition.admit?.(key, call, actors, options)
     if (!actors.has(key)) {
       const as = keyed(ctx, inner, proxy, group).at(key)
-      adopt(ctx, key, ctx.spawn(inner, options.init, { as, pinned: true }) as Actor)
+      registerKeyActor(ctx, key, ctx.spawn(inner, options.init, { as, pinned: true }) as Actor)
     }
   } catch (error) {
     return error instanceof SystemClosed ? turnAway(ctx) : refuseCall(ctx, `${group}/${key}`, method, args, error)
@@ -141,26 +149,26 @@ function route(
   const actor = actors.get(key)!
   // A persistent actor keeps its own receipts.
   if (call?.key === undefined || persistentName(inner) !== undefined) return handOver(ctx, actor, method, args)
-  if (rulesOf(inner, call.handler)?.readonly !== true) return runOnce(ctx, `${group}/${key}`, actor, call, call.key)
+  if (rulesOf(inner, call.handler)?.readonly !== true) return runCallOnce(ctx, `${group}/${key}`, actor, call, call.key)
   return ctx.forward(actor, ...writeCall({ ...call, key: undefined })) // a read is never replayed
 }
 
 /** The message is parked until the actor has ended. Its second turn finds no actor, and replies. */
-function stopKey(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean): void {
+function stopKey(ctx: RouterContext, { group }: GroupSettings, key: string, drain: boolean): void {
   const [actor, gate] = [ctx.state.actors.get(key), keyGate(ctx, group)]
-  if (gate.trySpill(ctx, key)) return
+  if (gate.tryQueueBehindSpilled(ctx, key)) return
   if (actor === undefined) return void (gate.has(key) && gate.parks(ctx, key))
   if (holdKey(ctx.state, key, actor.id)) actor.stop({ drain }).catch(() => {}) // the watch reports the end
   gate.hold(ctx, key)
 }
 /** Parks the key's later messages. Returns false if its actor is another one, or was known to end. */
-function holdKey({ actors, ending }: State, key: string, id: string): boolean {
+function holdKey({ actors, ending }: RouterState, key: string, id: string): boolean {
   if (actors.get(key)?.id !== id || ending.has(key)) return false
   ending.add(key)
   return true
 }
 /** Handles `ACTOR_ENDS`, a key's notice that it stops. The router's stop tells it that no more messages will come. */
-function confirmEnd({ state }: Ctx, key: string, id: string): boolean {
+function confirmKeyActorStop({ state }: RouterContext, key: string, id: string): boolean {
   holdKey(state, key, id)
   const actor = state.actors.get(key)
   if (actor?.id === id) actor.stop().catch(() => {})

@@ -42,6 +42,6 @@ export function isMember(by: Sends, id: string): boolean {
 }
 
 /** Throws InvalidCall if another node runs an older version of the behavior, and this one has no `upgrade`. */
-export function checkSucceeds(by: Sends, behavior: AnyBehavior): void {
+export function checkCanUpgradeOlderNodes(by: Sends, behavior: AnyBehavior): void {
   checkUpgradable(behavior as unknown as BehaviorValue, receiver(by).core.nodes)
 }

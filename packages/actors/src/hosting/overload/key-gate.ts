@@ -19,7 +19,7 @@ import type { Mailbox, ParkedMessages } from '../../core/turns/queues/mailbox.ts
 import type { Turn } from '../../core/turns/turn.ts'
 import { receiver, type Sends } from '../host.ts'
 import { KeyMemory } from './key-memory.ts'
-import { Spill } from './spill.ts'
+import { SpillQueue } from './spill.ts'
 import { POLL_MS, type WakeQueue } from './wake-queue.ts'
 
 /** What parking takes beyond the bytes of a message. */
@@ -27,7 +27,7 @@ const MESSAGE_BYTES = 256
 /** `ready()` waits while parked messages take more than this share of their limit. */
 const CROWDED_SHARE = 1 / 16
 /** How many messages that were spilled out of the heap return to the router at a time. */
-const RETURNED_BATCH = 512
+const SPILL_RETURN_BATCH_SIZE = 512
 const REASONS = {
   store: 'too many keys are waiting for the store; try again later',
   thread: 'its thread is overloaded; try again later',
@@ -52,7 +52,7 @@ type KeyStorage = 'memory' | 'stored' | 'evictable'
 /** What `keyGate` gives the router of a group. */
 export interface RouterGate {
   /** Call this first, for each message to a key. If it returns true, the message waits behind others, and the turn must end. */
-  trySpill(ctx: Sends, key: string): boolean
+  tryQueueBehindSpilled(ctx: Sends, key: string): boolean
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
   /** Parks the turn's message until `release` or `reject`, or spills it if memory is short. The turn must then end. */
@@ -64,9 +64,9 @@ export interface RouterGate {
   /** True if messages for the key are parked. */
   has(key: string): boolean
   /** Returns the keys for which messages are parked. */
-  waitingKeys(): Iterable<string>
+  keysWithParkedMessages(): Iterable<string>
   /** True while messages are spilled, which a message for any key might overtake. */
-  readonly isSpilling: boolean
+  readonly hasSpilledMessages: boolean
   /** Returns the key's messages to the router, which may then wake it. */
   release(key: string): void
   /** Counts a key as waking until the returned function is called, for one that takes its memory later. */
@@ -81,7 +81,7 @@ export function keyGate(ctx: Sends, group: string, storage: KeyStorage = 'memory
 
 export class KeyGate implements RouterGate, ParkedMessages {
   #parkedCount = 0
-  #spill: Spill | undefined = undefined
+  #spillQueue: SpillQueue | undefined = undefined
   readonly #cell: Cell
   readonly #queue: WakeQueue
   readonly #isStored: boolean
@@ -101,7 +101,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
 
   get count(): number {
-    return this.#parkedCount + (this.#spill?.messages.count ?? 0)
+    return this.#parkedCount + (this.#spillQueue?.messages.count ?? 0)
   }
   /** Ends the wait for the released keys. Returns false if one of them has not started yet. */
   tryEndSpawning(): boolean {
@@ -120,19 +120,19 @@ export class KeyGate implements RouterGate, ParkedMessages {
     return this.count > 0 && memory.parkedBytes > CROWDED_SHARE * memory.maxParkedBytes
   }
   get hasBacklog(): boolean {
-    return this.#spill !== undefined || this.isCrowded
+    return this.#spillQueue !== undefined || this.isCrowded
   }
   has(key: string): boolean {
     return this.#latest.has(key)
   }
-  waitingKeys(): Iterable<string> {
+  keysWithParkedMessages(): Iterable<string> {
     return this.#latest.keys()
   }
-  get isSpilling(): boolean {
-    return this.#spill !== undefined
+  get hasSpilledMessages(): boolean {
+    return this.#spillQueue !== undefined
   }
   hasMessageFrom(isSender: (from: From) => boolean): boolean {
-    if (this.#spill?.messages.some((_, from) => isSender(from)) === true) return true
+    if (this.#spillQueue?.messages.some((_, from) => isSender(from)) === true) return true
     return this.#latest.values().some(latest => newestFirst(latest).some(({ from }) => isSender(from)))
   }
   reserve(): () => void {
@@ -141,32 +141,32 @@ export class KeyGate implements RouterGate, ParkedMessages {
     return done
   }
 
-  trySpill(ctx: Sends, key: string): boolean {
-    if (this.#spill?.precedes(key, turnOf(ctx)) !== true) return false
-    this.#spillTurn(turnOf(ctx), key)
+  tryQueueBehindSpilled(ctx: Sends, key: string): boolean {
+    if (this.#spillQueue?.precedes(key, turnOf(ctx)) !== true) return false
+    this.#spillTurnMessage(turnOf(ctx), key)
     return true
   }
-  #spillTurn(turn: Turn, key: string): void {
+  #spillTurnMessage(turn: Turn, key: string): void {
     const cell = this.#cell
-    if (this.#spill === undefined) {
-      const spill = (this.#spill = new Spill(cell, head => this.#queueFor(head)))
-      cell.core.later(POLL_MS, () => this.#returnSpilled(spill))
+    if (this.#spillQueue === undefined) {
+      const spill = (this.#spillQueue = new SpillQueue(cell, head => this.#queueFor(head)))
+      cell.core.later(POLL_MS, () => this.#returnSpilledToRouter(spill))
     }
-    this.#spill.add(key, turn)
+    this.#spillQueue.add(key, turn)
     turn.forwarded()
     if (cell.core.platform.budget.words[IS_TIGHT] !== 0) cell.core.backpressure.noteBacklog(cell)
   }
   /** Returns spilled messages to the router in batches, until none is left. */
-  #returnSpilled(spill: Spill): void {
-    if (spill !== this.#spill) return
-    if (spill.messages.count === 0) return void (this.#spill = undefined)
+  #returnSpilledToRouter(spill: SpillQueue): void {
+    if (spill !== this.#spillQueue) return
+    if (spill.messages.count === 0) return void (this.#spillQueue = undefined)
     const { core, status } = this.#cell
     const { memory } = this.#queue
     if (status === 'running' && memory.parkedBytes <= memory.maxParkedBytes) {
-      spill.returnSome(RETURNED_BATCH, memory.maxParkedBytes - memory.parkedBytes)
+      spill.returnBatchToRouter(SPILL_RETURN_BATCH_SIZE, memory.maxParkedBytes - memory.parkedBytes)
       this.#proceed()
     }
-    const again = (): void => this.#returnSpilled(spill)
+    const again = (): void => this.#returnSpilledToRouter(spill)
     if (this.#cell.queued) void core.platform.yieldToEventLoop().then(again)
     else core.later(POLL_MS, again)
   }
@@ -193,8 +193,8 @@ export class KeyGate implements RouterGate, ParkedMessages {
     // Tells must not crowd out asks, least of all those of the handlers that they wait for.
     const maxBytes = (turn.asker === undefined ? 1 : 1 + CROWDED_SHARE) * memory.maxParkedBytes
     // A message that has returned cannot go behind the spilled ones. There are few of those at a time.
-    if (memory.parkedBytes > maxBytes && this.#spill?.hasReturned(turn) !== true) {
-      this.#spillTurn(turn, key)
+    if (memory.parkedBytes > maxBytes && this.#spillQueue?.hasReturned(turn) !== true) {
+      this.#spillTurnMessage(turn, key)
       return undefined
     }
     const { from, argument, bytes } = turn
@@ -225,14 +225,14 @@ export class KeyGate implements RouterGate, ParkedMessages {
     this.#proceed()
   }
   putBackAll(): void {
-    this.#spill?.returnAll()
-    this.#spill = undefined
+    this.#spillQueue?.returnAllToRouter()
+    this.#spillQueue = undefined
     for (const key of [...this.#latest.keys()].toReversed()) this.#putBack(key)
   }
   #putBack(key: string): void {
     for (const message of newestFirst(this.#latest.get(key))) {
       this.#queueFor(message.head).unshift(message, message.bytes, message.trace)
-      this.#spill?.noteReturn(message)
+      this.#spillQueue?.markReturned(message)
       this.#remove(message)
     }
     this.#latest.delete(key)

@@ -12,61 +12,61 @@ import type { Cell } from '../../core/turns/cell.ts'
 import type { Mailbox, TakenMessage } from '../../core/turns/queues/mailbox.ts'
 
 /** Keys are counted by their hash, as a set of them would fill the heap. A key may thus wait for another one. */
-const KEY_SLOTS = 16_384
+const KEY_HASH_BUCKETS = 16_384
 
 type SizedMessage = TakenMessage & { readonly bytes: number }
 
-export class Spill {
+export class SpillQueue {
   readonly messages: Mailbox
   readonly #cell: Cell
   readonly #queueFor: (head: number) => Mailbox
-  readonly #counts = new Uint32Array(KEY_SLOTS)
-  /** For each spilled message, the index of its key in `#counts`. */
-  readonly #slots: PackedQueue<never>
+  readonly #countByKeyBucket = new Uint32Array(KEY_HASH_BUCKETS)
+  /** For each spilled message, the index of its key in `#countByKeyBucket`. */
+  readonly #keyBucketPerMessage: PackedQueue<never>
   /** The messages that are older than the spilled ones, and have returned to the router. */
-  readonly #returned = new WeakSet<object>()
+  readonly #returnedMessages = new WeakSet<object>()
 
   /** `queueFor` returns the router's queue for a message. */
   constructor(cell: Cell, queueFor: (head: number) => Mailbox) {
     this.#cell = cell
     this.#queueFor = queueFor
     this.messages = cell.core.newMailbox()
-    this.#slots = new PackedQueue(cell.core.platform.budget)
+    this.#keyBucketPerMessage = new PackedQueue(cell.core.platform.budget)
   }
 
   /** True if a message for this key would overtake a spilled one. */
   precedes(key: string, message: TakenMessage): boolean {
-    return this.#counts[slotOf(key, KEY_SLOTS)]! > 0 && !this.hasReturned(message)
+    return this.#countByKeyBucket[slotOf(key, KEY_HASH_BUCKETS)]! > 0 && !this.hasReturned(message)
   }
   hasReturned(message: TakenMessage): boolean {
-    return this.#returned.has(identityOf(message))
+    return this.#returnedMessages.has(identityOf(message))
   }
-  noteReturn(message: TakenMessage): void {
-    this.#returned.add(identityOf(message))
+  markReturned(message: TakenMessage): void {
+    this.#returnedMessages.add(identityOf(message))
   }
   add(key: string, { head, from, argument, bytes }: SizedMessage): void {
-    const slot = slotOf(key, KEY_SLOTS)
-    this.#counts[slot]!++
-    this.#slots.push(undefined, undefined, slot)
+    const slot = slotOf(key, KEY_HASH_BUCKETS)
+    this.#countByKeyBucket[slot]!++
+    this.#keyBucketPerMessage.push(undefined, undefined, slot)
     this.messages.push(head & ~PARCEL, from, argument, bytes)
   }
 
   /** Returns a batch of the oldest messages to the router, unless it has yet to take older ones. */
-  returnSome(maxCount: number, maxBytes: number): void {
-    if (this.#queues.some(queue => this.#beginsWithReturnedMessage(queue))) return
+  returnBatchToRouter(maxCount: number, maxBytes: number): void {
+    if (this.#routerQueues.some(queue => this.#beginsWithReturnedMessage(queue))) return
     const { messages } = this
     const keptBytes = messages.bytes - maxBytes
     const batch: SizedMessage[] = []
     while (messages.count > 0 && batch.length < maxCount && messages.bytes >= keptBytes)
-      batch.push(this.#decoded(this.#shift()))
-    for (const message of batch) this.noteReturn(message)
+      batch.push(this.#withDecodedArguments(this.#shift()))
+    for (const message of batch) this.markReturned(message)
     this.#unshift(batch)
   }
   /** Returns all messages to the router. They pass through the ends of its queues, where they stay packed. */
-  returnAll(): void {
+  returnAllToRouter(): void {
     const older: SizedMessage[] = []
-    for (const queue of this.#queues) while (this.#beginsWithReturnedMessage(queue)) older.push(takeFrom(queue))
-    const newer = this.#queues.map(queue => ({ queue, count: queue.count }))
+    for (const queue of this.#routerQueues) while (this.#beginsWithReturnedMessage(queue)) older.push(takeFrom(queue))
+    const newer = this.#routerQueues.map(queue => ({ queue, count: queue.count }))
     while (this.messages.count > 0) {
       const message = this.#shift()
       pushTo(this.#queueFor(message.head), message)
@@ -75,7 +75,7 @@ export class Spill {
     this.#unshift(older)
   }
 
-  get #queues(): Mailbox[] {
+  get #routerQueues(): Mailbox[] {
     return [this.#cell.mailbox, this.#cell.extra!.interleavedQueue].filter(queue => queue !== undefined)
   }
   #beginsWithReturnedMessage(queue: Mailbox): boolean {
@@ -83,14 +83,14 @@ export class Spill {
     return this.hasReturned({ head: queue.peek(), from: queue.peekFrom(), argument: queue.argumentAt(0) })
   }
   #shift(): SizedMessage {
-    this.#counts[this.#slots.shift().tag]!--
+    this.#countByKeyBucket[this.#keyBucketPerMessage.shift().tag]!--
     return takeFrom(this.messages)
   }
   #unshift(messages: readonly SizedMessage[]): void {
     for (const message of messages.toReversed()) this.#queueFor(message.head).unshift(message, message.bytes, undefined)
   }
   /** A tell is recognized by its arguments, so they must be the same objects in its turn. They were decoded once before. */
-  #decoded(message: SizedMessage): SizedMessage {
+  #withDecodedArguments(message: SizedMessage): SizedMessage {
     if ((message.head & PARCEL) === 0) return message
     const { bytes, start, end } = message.argument as Parcel
     const argument = this.#cell.core.platform.codec.decode(bytes, start, end, this.#cell)

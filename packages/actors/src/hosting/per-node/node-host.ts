@@ -26,7 +26,7 @@ import { pinToNode, sites } from '../routing/routing.ts'
 import { turnAway } from '../routing/turn-away.ts'
 import { threadScope } from '../thread-scope.ts'
 import { isEqualValue } from '../values.ts'
-import { canHost, hasImported, hostName, NODE_HOST, nodeProxy } from './node-proxy.ts'
+import { supportsPerNodeGroups, hasImportedBehavior, hostName, PER_NODE_HOST_NAME, nodeProxy } from './node-proxy.ts'
 
 /** The settings that a `perNode` host is spawned with. Sent between nodes: the field names are fixed. */
 export interface NodeSettings {
@@ -34,7 +34,7 @@ export interface NodeSettings {
   readonly names: BehaviorNames
   readonly init: unknown
 }
-interface State {
+interface NodeHostState {
   readonly settings: NodeSettings
   actor: AnyRef | undefined
   isEnding: boolean
@@ -42,31 +42,31 @@ interface State {
   isClaimed: boolean
   inviteTimer?: Timer
 }
-type Ctx = Context<State, 'ended' | 'restart' | 'invite'>
+type NodeHostContext = Context<NodeHostState, 'ended' | 'restart' | 'invite'>
 
 /** The delay before an actor that has ended starts again without a message, and before an invitation is repeated. */
 const RETRY_DELAY_MS = 1_000
-const REVIVAL_POLL_MS = 5
+const REVIVED_ACTOR_POLL_MS = 5
 
 /** The behavior of each host's actor. It is kept outside the host's state, as it is not plain data. */
-const behaviors = new WeakMap<State, AnyBehavior>()
+const behaviorByHostState = new WeakMap<NodeHostState, AnyBehavior>()
 
 export const nodeHost = behavior(moduleAt(import.meta), {
-  name: NODE_HOST,
-  state: (settings: NodeSettings): State => ({ settings, actor: undefined, isEnding: false, isClaimed: false }),
+  name: PER_NODE_HOST_NAME,
+  state: (settings: NodeSettings): NodeHostState => ({ settings, actor: undefined, isEnding: false, isClaimed: false }),
   async started(ctx, why) {
     pinToNode(ctx)
-    behaviors.set(ctx.state, await behaviorNamed(ctx, ctx.state.settings.names))
+    behaviorByHostState.set(ctx.state, await behaviorNamed(ctx, ctx.state.settings.names))
     if (why === 'revived' || why === 'restarted') await adoptRevivedActor(ctx)
     const actor = why === 'moved' ? undefined : ensureActor(ctx)
-    if (why === 'spawned' && actor !== undefined) await startOf(localCell(ctx, actor)!)
+    if (why === 'spawned' && actor !== undefined) await waitUntilStarted(localCell(ctx, actor)!)
     sites(ctx, 'invite')
     ctx.after(0, 'invite')
   },
   handlers: {
     route(ctx, node: string, method: string, ...args: unknown[]): void {
       const gate = keyGate(ctx, ctx.state.settings.group)
-      if (method === FLUSH || gate.trySpill(ctx, node)) return
+      if (method === FLUSH || gate.tryQueueBehindSpilled(ctx, node)) return
       if (ctx.state.isEnding) return gate.hold(ctx, node)
       const actor = ensureActor(ctx)
       return actor === undefined ? turnAway(ctx) : handOver(ctx, actor, method, args)
@@ -75,7 +75,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
     stopKey(ctx, node: string, drain: boolean): void {
       const { state } = ctx
       const gate = keyGate(ctx, state.settings.group)
-      if (gate.trySpill(ctx, node) || state.actor === undefined) return
+      if (gate.tryQueueBehindSpilled(ctx, node) || state.actor === undefined) return
       if (!state.isEnding) state.actor.stop({ drain }).catch(() => {})
       state.isEnding = true
       gate.hold(ctx, node)
@@ -98,7 +98,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
       const [retries, task] = [retryLog(ctx), `start '${settings.group}' on all nodes`]
       const { core, cell } = receiver(ctx)
       // The invitation runs outside turns and pipes, since a leave would wait for those while a node is unreachable.
-      inviteNodes(threadScope(core), settings).then(
+      startHostsOnOtherNodes(threadScope(core), settings).then(
         () => retries.succeeded(task),
         (error: unknown) => {
           if (cell!.status !== 'running' || core.phase.isLeaving || core.phase.isStopping) return
@@ -116,46 +116,48 @@ export const nodeHost = behavior(moduleAt(import.meta), {
   },
   supervision: { onFault: 'resume' },
 })
-const traits: AllTraits = { label: NODE_HOST, router: true, internal: true, pinsChildren: true, holdKey }
+const traits: AllTraits = { label: PER_NODE_HOST_NAME, router: true, internal: true, pinsChildren: true, holdKey }
 const { [source]: definedAt, handlers } = nodeHost as unknown as BehaviorValue
 addTraits({ ...definedAt, handlers: Object.keys(handlers), traits })
 
 /** Holds the messages for an actor that stops itself. Returns false if the host has asked for that stop. */
-function holdKey(state: State, _node: string, id: string): boolean {
+function holdKey(state: NodeHostState, _node: string, id: string): boolean {
   return state.actor?.id === id && !state.isEnding && (state.isEnding = true)
 }
 
 /** Returns the node's actor, and spawns it if there is none. Undefined if the node is stopping its actors. */
-function ensureActor(ctx: Ctx): AnyRef | undefined {
+function ensureActor(ctx: NodeHostContext): AnyRef | undefined {
   const { state } = ctx
   const { phase } = receiver(ctx).core
   if (state.actor !== undefined || phase.isStopping || phase.isRetired) return state.actor
-  const inner = behaviors.get(state)!
+  const inner = behaviorByHostState.get(state)!
   const as = keyed(ctx, inner, nodeProxy, state.settings.group).at(sites(ctx)[0]!.name)
   return watchActor(ctx, ctx.spawn(inner, state.settings.init, { as, pinned: true }))
 }
-function startOf(cell: Cell): Promise<void> {
+function waitUntilStarted(cell: Cell): Promise<void> {
   const started = new Promise<void>((done, fail) => (cell.onStart = error => (error ? fail(error) : done())))
   return threadOf(cell).noted(started, `the start of ${cell.address.id}`)
 }
-function watchActor(ctx: Ctx, actor: AnyRef): AnyRef {
+function watchActor(ctx: NodeHostContext, actor: AnyRef): AnyRef {
   ctx.watch(actor, 'ended')
   return (ctx.state.actor = actor)
 }
 /** After the loss of their thread, an actor with a checkpoint comes back beside its host, which has a fresh state. */
-async function adoptRevivedActor(ctx: Ctx): Promise<void> {
+async function adoptRevivedActor(ctx: NodeHostContext): Promise<void> {
   const { core, cell } = receiver(ctx)
-  while (core.takeover.isReviving) await core.noted(core.sleep(REVIVAL_POLL_MS), 'the revival of actors')
+  while (core.takeover.isReviving) await core.noted(core.sleep(REVIVED_ACTOR_POLL_MS), 'the revival of actors')
   const child = [...core.directory].find(({ parent }) => parent?.equals(cell!.address))
   if (child !== undefined) watchActor(ctx, new ActorRef(child.address, cell))
 }
 
 /** Starts a host on each other node that is up, has the behavior, and has no host yet. */
-export async function inviteNodes(by: Sends, settings: NodeSettings): Promise<void> {
+export async function startHostsOnOtherNodes(by: Sends, settings: NodeSettings): Promise<void> {
   let base = settings.names
   while ('inner' in base) base = base.inner
   const { hosting } = receiver(by).core.nodes
-  const nodes = hosting.filter(node => node.state === 'up' && canHost(node) && hasImported(node, base.name))
+  const nodes = hosting.filter(
+    node => node.state === 'up' && supportsPerNodeGroups(node) && hasImportedBehavior(node, base.name),
+  )
   const invite = async ({ id }: { readonly id: string }): Promise<void> => {
     const options = { name: hostName(settings.group, id), on: { node: nameOf(id) } }
     await findOrSpawn(

@@ -21,29 +21,29 @@ import { threadScope } from '../thread-scope.ts'
 import type { HostingThread } from '../thread.ts'
 
 /** The key that stands for the sender's node. It is also the name of the only node of a program without a cluster. */
-export const OWN_NODE = ''
+export const OWN_NODE_KEY = ''
 /** The name of the host's behavior. */
-export const NODE_HOST = 'per-node host'
+export const PER_NODE_HOST_NAME = 'per-node host'
 /** How long a node that has the behavior may take to start its host. Shorter than the default deadline of an ask. */
-const START_TIMEOUT_MS = 4_000
+const HOST_START_TIMEOUT_MS = 4_000
 const RETRY_DELAY_MS = 20
 
 /** Returns the registered name of a group's host on the node with this id. */
 export const hostName = (group: string, node: string): string => `${group} on ${node}`
-export const canHost = ({ release }: NodeInfo): boolean => supports(release, 'perNode')
-export const hasImported = ({ behaviors }: NodeInfo, name: string): boolean =>
+export const supportsPerNodeGroups = ({ release }: NodeInfo): boolean => supports(release, 'perNode')
+export const hasImportedBehavior = ({ behaviors }: NodeInfo, name: string): boolean =>
   behaviors.some(known => known.startsWith(`${name}@`))
 
-interface State {
+interface NodeProxyState {
   readonly group: string
   /** The `perNode` host of each node, by the node's name. Undefined while the proxy looks for it. */
   readonly hosts: Map<string, AnyRef | undefined>
 }
-type Ctx = Context<State, 'found' | 'lost'>
+type NodeProxyContext = Context<NodeProxyState, 'found' | 'lost'>
 
 export const nodeProxy = behavior(moduleAt(import.meta), {
   name: NODE_PROXY,
-  state: (group: string): State => ({ group, hosts: new Map() }),
+  state: (group: string): NodeProxyState => ({ group, hosts: new Map() }),
   handlers: {
     route: (ctx, key: string, ...call: unknown[]): void => forward(ctx, key, 'route', call),
     stopKey: (ctx, key: string, drain: boolean): void => forward(ctx, key, 'stopKey', [drain]),
@@ -67,12 +67,12 @@ export const nodeProxy = behavior(moduleAt(import.meta), {
 })
 declareTraits(nodeProxy, { label: 'per-node proxy', router: true, internal: true })
 
-function forward(ctx: Ctx, key: string, handler: string, args: unknown[]): void {
+function forward(ctx: NodeProxyContext, key: string, handler: string, args: unknown[]): void {
   const { core } = receiver(ctx)
   const { group, hosts } = ctx.state
-  const node = key === OWN_NODE ? nameOf(core.threadIds.self) : key
+  const node = key === OWN_NODE_KEY ? nameOf(core.threadIds.self) : key
   const [gate, host] = [keyGate(ctx, group), hosts.get(node)]
-  if (gate.trySpill(ctx, node)) return
+  if (gate.tryQueueBehindSpilled(ctx, node)) return
   if (host !== undefined && !isGone(ctx, host)) return handOver(ctx, host, handler, [node, ...args])
   gate.hold(ctx, node)
   if (host === undefined && hosts.has(node)) return
@@ -85,17 +85,17 @@ async function findHost(core: HostingThread, group: string, base: string, name: 
   const { nodes, threadIds, platform, phase } = core
   const scope = threadScope(core)
   const isOwn = name === nameOf(threadIds.self)
-  for (const until = platform.now() + START_TIMEOUT_MS; ; await core.sleep(RETRY_DELAY_MS)) {
+  for (const until = platform.now() + HOST_START_TIMEOUT_MS; ; await core.sleep(RETRY_DELAY_MS)) {
     const node = nodes.named(name)
     if (!isOwn && node === undefined) return 'the cluster has no such node'
     if ((isOwn ? platform.node : node)?.hosts === false) return 'that node has hosts: false; name another with at(name)'
     const id = isOwn ? threadIds.self : node!.id
-    const host = await scope.lookup({ name: NODE_HOST } as never, hostName(group, id)).catch(() => undefined)
+    const host = await scope.lookup({ name: PER_NODE_HOST_NAME } as never, hostName(group, id)).catch(() => undefined)
     if (host !== undefined && !isGone(scope, host)) return host
     if (isOwn ? phase.isLeaving || phase.isStopping : node!.state === 'leaving') return 'that node is shutting down'
     if (!isOwn && node!.state === 'up' && node!.release > 0) {
-      if (!canHost(node!)) return 'that node runs a version of Troupe without perNode; update it'
-      if (!hasImported(node!, base)) return `that node has not imported the behavior '${base}'`
+      if (!supportsPerNodeGroups(node!)) return 'that node runs a version of Troupe without perNode; update it'
+      if (!hasImportedBehavior(node!, base)) return `that node has not imported the behavior '${base}'`
     }
     if (platform.now() > until) return `it has not started; that node must import '${base}', and be reachable`
   }

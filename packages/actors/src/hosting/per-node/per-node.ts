@@ -14,8 +14,8 @@ import { announceGroup, type Hosted, hosted, keyed, type Opener } from '../hoste
 import { findOrSpawn } from '../nodes/find-or-spawn.ts'
 import { namesIn, spawnRoot } from '../recording/recorded.ts'
 import { sites } from '../routing/routing.ts'
-import { inviteNodes, nodeHost, type NodeSettings } from './node-host.ts'
-import { hostName, nodeProxy, OWN_NODE } from './node-proxy.ts'
+import { startHostsOnOtherNodes, nodeHost, type NodeSettings } from './node-host.ts'
+import { hostName, nodeProxy, OWN_NODE_KEY } from './node-proxy.ts'
 
 /** The ref of a `perNode` group. Its calls go to the caller's own node, and those of `at(name)` to the named node. */
 export interface PerNode<B> extends Ref<B>, Keyed<B> {
@@ -44,8 +44,10 @@ export function perNode<I extends unknown[], S, H>(
     const settings: NodeSettings = { group, names: namesIn(inner), init }
     const handle = keyed(system, inner, nodeProxy, group)
     announceGroup(system, handle) // first, as the actor may call `ctx.group` in its `started` hook
-    await (sites(system)[0]!.hosts === false ? inviteNodes(system, settings) : openOnThisNode(system, settings))
-    return handle.at(OWN_NODE)
+    await (sites(system)[0]!.hosts === false
+      ? startHostsOnOtherNodes(system, settings)
+      : openOnThisNode(system, settings))
+    return handle.at(OWN_NODE_KEY)
   }) as never
 }
 

@@ -16,33 +16,41 @@ export const UNKNOWN_INIT: unknown = new Proxy(() => {}, {
 })
 
 /** An init that has every property, with which a `state()` that reads its init can still show its fields. */
-const ANY_INIT: unknown = new Proxy(() => {}, {
-  get: (_, name) => (name === Symbol.toPrimitive ? () => 0 : name === Symbol.iterator ? () => [].values() : ANY_INIT),
-  apply: () => ANY_INIT,
+const INIT_WITH_EVERY_PROPERTY: unknown = new Proxy(() => {}, {
+  get: (_, name) =>
+    name === Symbol.toPrimitive ? () => 0 : name === Symbol.iterator ? () => [].values() : INIT_WITH_EVERY_PROPERTY,
+  apply: () => INIT_WITH_EVERY_PROPERTY,
 })
 
 export class AddedFields {
   /** The fields of a new state. Undefined if this code cannot make one. */
-  #fields: Fields | undefined = undefined
-  #deleted: readonly FieldPath[] = []
+  #initialStateFields: Fields | undefined = undefined
+  #deletedFields: readonly FieldPath[] = []
   defaults: readonly FieldDefault[] = []
   /** The added fields whose defaults are unknown, because `state()` reads an init argument that is unknown. */
-  withoutDefault: readonly FieldPath[] = []
+  fieldsWithoutDefault: readonly FieldPath[] = []
 
   /**
    * Compares a state with a new one, both as plain data. Finds nothing if a callback throws. `deleted` is from the
    * state's snapshot.
    */
-  compare(state: () => unknown, newState: () => unknown, copy: <T>(value: T) => T, deleted = this.#deleted): void {
-    this.#deleted = deleted
-    this.withoutDefault = []
+  compare(
+    state: () => unknown,
+    newState: () => unknown,
+    copy: <T>(value: T) => T,
+    deleted = this.#deletedFields,
+  ): void {
+    this.#deletedFields = deleted
+    this.fieldsWithoutDefault = []
     try {
       const fresh = newState()
-      this.#fields = fieldsOf(fresh)
-      const added = except(missingFields(this.#fields, state()), deleted).filter(path => !isGetter(fresh, path))
+      this.#initialStateFields = fieldsOf(fresh)
+      const added = pathsExcept(missingFields(this.#initialStateFields, state()), deleted).filter(
+        path => !isGetter(fresh, path),
+      )
       this.defaults = added.map(path => [path, copy(valueAt(fresh, path))])
     } catch {
-      this.#fields = undefined
+      this.#initialStateFields = undefined
       this.defaults = []
     }
   }
@@ -50,27 +58,31 @@ export class AddedFields {
    * Called after `compare` if the init is unknown. No value of a made-up init is stored. A field that only some inits
    * give is not taken for a new one, so it must be missing both for a full init and for an empty one.
    */
-  findWithoutInit(state: () => unknown, newState: (init: unknown) => unknown): void {
-    if (this.#fields !== undefined) return
-    const [first, second = first] = [ANY_INIT, {}].flatMap(init => {
+  findAddedFieldsWithoutInit(state: () => unknown, newState: (init: unknown) => unknown): void {
+    if (this.#initialStateFields !== undefined) return
+    const [first, second = first] = [INIT_WITH_EVERY_PROPERTY, {}].flatMap(init => {
       try {
         const fresh = newState(init)
-        return [except(missingFields(fieldsOf(fresh), state()), this.#deleted).filter(path => !isGetter(fresh, path))]
+        return [
+          pathsExcept(missingFields(fieldsOf(fresh), state()), this.#deletedFields).filter(
+            path => !isGetter(fresh, path),
+          ),
+        ]
       } catch {
         return []
       }
     })
-    this.withoutDefault = except(first, except(first, second ?? []))
+    this.fieldsWithoutDefault = pathsExcept(first, pathsExcept(first, second ?? []))
   }
   /** Called when these defaults have been applied. A `restore` hook may have dropped them, so none is offered again. */
   forget(applied: readonly FieldDefault[]): void {
-    const open = new Set(except(pathsOf(this.defaults), pathsOf(applied)))
+    const open = new Set(pathsExcept(pathsOf(this.defaults), pathsOf(applied)))
     this.defaults = this.defaults.filter(([path]) => open.has(path))
   }
-  deletedIn(state: unknown): readonly FieldPath[] {
-    return this.#fields === undefined
-      ? this.#deleted
-      : except(missingFields(this.#fields, state), pathsOf(this.defaults))
+  deletedFieldsIn(state: unknown): readonly FieldPath[] {
+    return this.#initialStateFields === undefined
+      ? this.#deletedFields
+      : pathsExcept(missingFields(this.#initialStateFields, state), pathsOf(this.defaults))
   }
 }
 
@@ -78,7 +90,7 @@ const pathsOf = (defaults: readonly FieldDefault[]): FieldPath[] => defaults.map
 const isGetter = (state: unknown, path: FieldPath): boolean =>
   Object.getOwnPropertyDescriptor(valueAt(state, path.slice(0, -1)), path.at(-1)!)?.get !== undefined
 
-function except(paths: readonly FieldPath[] | undefined, others: readonly FieldPath[]): FieldPath[] {
+function pathsExcept(paths: readonly FieldPath[] | undefined, others: readonly FieldPath[]): FieldPath[] {
   const excluded = new Set(others.map(path => JSON.stringify(path)))
   return (paths ?? []).filter(path => !excluded.has(JSON.stringify(path)))
 }

@@ -33,7 +33,7 @@ import { receiver, type Sends } from '../host.ts'
 import { AddedFields, type FieldDefault, UNKNOWN_INIT } from './added-fields.ts'
 import type { Sealed } from './recorded.ts'
 import { type Answered, NotDeterministic, Recording, type Timer, type Wanted, type Watch } from './recording.ts'
-import { RecordedValues } from './recorded-values.ts'
+import { ReplicatedTurnValues } from './recorded-values.ts'
 import { recordingContext } from './recording-context.ts'
 import type { Context } from '../../core/context/context.ts'
 
@@ -106,7 +106,7 @@ export class RecordedActor {
   readonly grantsLeases: boolean
   readonly #globals: ReplayedGlobals | undefined
   #stateStrings: StringHashes = new Map()
-  readonly #added = new AddedFields()
+  readonly #addedFields = new AddedFields()
   #init: 'unknown' | 'small' | 'large' = 'unknown'
 
   /** `self` is the ref of the whole replicated actor, by which other actors address this one. Throws InvalidCall. */
@@ -262,7 +262,7 @@ export class RecordedActor {
     const shape = shapeOfState(cell)
     // Objects without a prototype are also recorded in what the behavior's `snapshot` returns.
     const bare = [...objectsIn(plain.state)].filter(one => isRecord(one) && Object.getPrototypeOf(one) === null)
-    const deleted = this.#added.deletedIn(plain.state)
+    const deleted = this.#addedFields.deletedFieldsIn(plain.state)
     return {
       ...plain,
       ...shape,
@@ -322,11 +322,11 @@ export class RecordedActor {
 
   /** The fields that the restored state lacks. Pass them to `fill` on all replicas, before the next call. */
   get missingDefaults(): readonly (readonly [path: readonly string[], value: unknown])[] {
-    return this.#added.defaults
+    return this.#addedFields.defaults
   }
   /** Explains why no handler may change the state until `offerInit`. Undefined unless an added field needs the init. */
   get missingInit(): string | undefined {
-    const [path] = this.#added.withoutDefault
+    const [path] = this.#addedFields.fieldsWithoutDefault
     if (path === undefined) return undefined
     return `its data lacks ${formatPath(path)}, and the init from which state() makes the default. Spawn it again with its init. A key gets that with the first call after the nodes have restarted`
   }
@@ -337,7 +337,7 @@ export class RecordedActor {
       for (const field of defaults) setIfAbsent(wire.state, field)
       this.restore(wire)
     } finally {
-      this.#added.forget(defaults)
+      this.#addedFields.forget(defaults)
     }
   }
   /** False after a restore from a snapshot that has no init, until `offerInit`. */
@@ -357,8 +357,9 @@ export class RecordedActor {
   #findAddedFields(newState: () => unknown, deleted?: readonly FieldPath[]): void {
     const { cell, behavior } = this.#recording
     const state = (): unknown => plainOf(behavior, cell.state)
-    this.#added.compare(state, newState, this.#copy, deleted)
-    if (!this.hasInit) this.#added.findWithoutInit(state, init => plainOf(behavior, behavior.state(init as never)))
+    this.#addedFields.compare(state, newState, this.#copy, deleted)
+    if (!this.hasInit)
+      this.#addedFields.findAddedFieldsWithoutInit(state, init => plainOf(behavior, behavior.state(init as never)))
   }
   readonly #newPlainState = (): unknown => {
     const { cell, behavior } = this.#recording
@@ -414,7 +415,7 @@ export class RecordedActor {
     let failure: Outcome['failure']
     let hasReturned = false
     try {
-      let value = this.#withValuesOf(at, () => run(ctx))
+      let value = this.#withReplayedValues(at, () => run(ctx))
       if (value instanceof Settled) value = value.value
       if (isPromise(value)) {
         Promise.resolve(value).catch(() => {}) // avoid an unhandled rejection
@@ -438,9 +439,11 @@ export class RecordedActor {
     ctx.end()
     return { handler: method, answer, wanted: recording.effects, failure }
   }
-  #withValuesOf({ time, seed }: Moment, run: () => unknown): unknown {
+  #withReplayedValues({ time, seed }: Moment, run: () => unknown): unknown {
     const globals = this.#globals
-    return globals === undefined ? run() : globals.during(new RecordedValues(globals, this.#recording, time, seed), run)
+    return globals === undefined
+      ? run()
+      : globals.during(new ReplicatedTurnValues(globals, this.#recording, time, seed), run)
   }
   #notifySubscribers(answer: Answered, isReadonly: boolean): void {
     const { feed } = this.#recording.cell.extra!

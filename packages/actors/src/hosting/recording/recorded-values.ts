@@ -5,7 +5,7 @@ import type { ReplayedGlobals } from '../../core/platform.ts'
 import { SeededValues } from '../seeded-values.ts'
 import type { Recording } from './recording.ts'
 
-export class RecordedValues extends SeededValues {
+export class ReplicatedTurnValues extends SeededValues {
   readonly #recording: Recording
 
   constructor(globals: ReplayedGlobals, recording: Recording, time: number, seed: number) {

@@ -113,7 +113,7 @@ const extend = (Base: typeof Context): ContextClass =>
         throw new InvalidCall(`a timer cannot be set to ${describeValue(ms)}; pass a number of ms, for every() above 0`)
       recording.checkHandler(then)
       const timer = ++recording.made
-      const copiedArgs = keptArguments(recording, args)
+      const copiedArgs = copyArgumentsForSnapshot(recording, args)
       recording.timers.set(timer, { method: then, args: copiedArgs, due: this.now() + ms, period })
       return { timer }
     }
@@ -124,7 +124,7 @@ const extend = (Base: typeof Context): ContextClass =>
       const recording = this.#recording
       if (!(ref instanceof ActorRef)) throw new InvalidCall('watch: the first argument must be a ref')
       recording.checkHandler(then)
-      const copiedArgs = keptArguments(recording, args)
+      const copiedArgs = copyArgumentsForSnapshot(recording, args)
       const { id } = ref.actor // throws for a ref that cannot be watched
       if (!recording.watches.has(id)) recording.effects.push({ do: 'watch', ref: ref.bound(undefined) })
       recording.watches.set(id, { ref, method: then, args: copiedArgs })
@@ -186,7 +186,7 @@ const extend = (Base: typeof Context): ContextClass =>
   }
 
 /** Copies the arguments of a timer or a watch. Each object gets a prototype, as it has at a replica that reads a snapshot. */
-function keptArguments({ core, cell }: Recording, args: unknown[]): unknown[] {
+function copyArgumentsForSnapshot({ core, cell }: Recording, args: unknown[]): unknown[] {
   const copy = core.copyFor(args, cell) as unknown[]
   for (const object of objectsIn(copy)) if (isRecord(object)) Object.setPrototypeOf(object, Object.prototype)
   return copy

@@ -20,7 +20,7 @@ import { contributors } from './contributions.ts'
 import { insideOf, isHere } from './labels.ts'
 
 /** How long `end` waits for an actor's children and its `stopping` hook. */
-const END_WAIT_MS = 2_000
+const ACTOR_END_TIMEOUT_MS = 2_000
 const END_POLL_INTERVAL_MS = 20
 
 export interface CallWire {
@@ -51,14 +51,15 @@ export async function move(cell: Cell, to: { node?: string; thread?: number }): 
   await new ActorRef(cell.address, undefined).move(to as { node: string })
 }
 
-/** Ends an actor without waiting for its turn. Resolves with false if it is still ending after END_WAIT_MS. */
+/** Ends an actor without waiting for its turn. Resolves with false if it is still ending after ACTOR_END_TIMEOUT_MS. */
 export async function end(cell: Cell): Promise<boolean> {
   refuseReplica(cell, 'end')
   // A goroutine is interrupted by a request, and a moving actor has no turn to wait for.
   if (cell.extra?.run === undefined && (cell.status === 'running' || cell.status === 'starting'))
     beginStopping(cell, 'stopped', undefined)
   else requestStop(cell, false)
-  for (let ms = 0; isHere(cell) && ms < END_WAIT_MS; ms += END_POLL_INTERVAL_MS) await sleep(END_POLL_INTERVAL_MS)
+  for (let ms = 0; isHere(cell) && ms < ACTOR_END_TIMEOUT_MS; ms += END_POLL_INTERVAL_MS)
+    await sleep(END_POLL_INTERVAL_MS)
   return !isHere(cell)
 }
 

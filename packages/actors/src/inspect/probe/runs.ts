@@ -15,12 +15,12 @@ import { type RunState, whyOf } from '../../workflow/run-state.ts'
 import { START_CHILD } from '../../workflow/run-store.ts'
 import type { RunStatus, StepStatus } from '../../workflow/status.ts'
 import { stackOf } from '../../workflow/thrown.ts'
-import { readStored, shownText, valueText, withoutLogins } from '../value-text.ts'
+import { decodeStoredJson, shownText, valueText, withoutLogins } from '../value-text.ts'
 import type { KeyTarget, RunDetail, StepRow } from '../views.ts'
 import { MAX_LISTED_VALUE_CHARS, storedText } from './store.ts'
 
 /** An operator sees this many of a run's last steps and waits. */
-const MAX_SHOWN_ENTRIES = 1_000
+const MAX_SHOWN_RUN_ENTRIES = 1_000
 
 /** The statuses of runs, those that need an operator first. A group of workflows also has limiters, with another. */
 export const RUN_STATUSES: readonly string[] = [
@@ -56,7 +56,7 @@ export async function runSummary(store: StoreClient, { group, key }: KeyTarget):
 
 export function summaryOf(stored: Awaited<ReturnType<StoreClient['peek']>>, maxChars = 0): RunSummary | null {
   if (stored?.status == null || !RUN_STATUSES.includes(stored.status)) return null
-  const state = readStored(stored.state) as RunState
+  const state = decodeStoredJson(stored.state) as RunState
   const { startedAt = null, endedAt = null, outcome } = state
   const reason = whyOf(state) ?? (outcome !== undefined && 'error' in outcome ? outcome.error.message : null)
   return {
@@ -76,16 +76,16 @@ export async function runDetail(
   if (summary === null) return null
   const [inputs, entries, notices] = await Promise.all([
     store.rows({ group, key, prefix: INPUT_ROW, limit: 1 }),
-    store.rows({ group, key, prefix: timelineQuery().prefix, reverse: true, limit: MAX_SHOWN_ENTRIES }),
+    store.rows({ group, key, prefix: timelineQuery().prefix, reverse: true, limit: MAX_SHOWN_RUN_ENTRIES }),
     store.rows({ group, key, prefix: NOTICE_PREFIX, limit: MAX_LISTED_SIGNALS }),
   ])
   const journal = entries.items
-    .map(([, text]) => readStored(text) as JournalEntry)
+    .map(([, text]) => decodeStoredJson(text) as JournalEntry)
     .filter(({ index }) => index > 0)
     .toReversed()
   const maxListedChars = Math.min(maxChars, MAX_LISTED_VALUE_CHARS)
-  const signals = notices.items.flatMap(([, text]) => signalRow(readStored(text) as Notice, maxListedChars) ?? [])
-  const { retries = 0, failedIndex } = readStored(stored!.state) as RunState
+  const signals = notices.items.flatMap(([, text]) => signalRow(decodeStoredJson(text) as Notice, maxListedChars) ?? [])
+  const { retries = 0, failedIndex } = decodeStoredJson(stored!.state) as RunState
   const failing = journal.filter(({ status, thrown }) => thrown !== undefined && status !== 'done')
   const { thrown } = failing.find(({ index }) => index === failedIndex) ?? failing.at(-1) ?? {}
   return {

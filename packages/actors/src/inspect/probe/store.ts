@@ -9,7 +9,7 @@ import { storeOf } from '../../persistent/store-of.ts'
 import { listMessages, type MessageInfo } from '../../persistent/messages/stored-messages.ts'
 import { persistentGroups, PersistentThread } from '../../persistent/thread.ts'
 import type { JsonText, MessageQuery, Page } from '../../store/contract.ts'
-import { HIDDEN, readStored, valueText, withoutLogins } from '../value-text.ts'
+import { HIDDEN, decodeStoredJson, valueText, withoutLogins } from '../value-text.ts'
 import type { KeyTarget, MessageRow, StoredGroupRow, StoredKey, ValueText } from '../views.ts'
 import type { StoreLink } from './store-link.ts'
 import type { ProbedThread } from './thread.ts'
@@ -58,7 +58,7 @@ export async function storeStatistics(by: Sends, groups: readonly string[]): Pro
 
 /** Writes stored JSON as the state of a running actor is written. */
 export function storedText(json: JsonText, maxChars: number): ValueText {
-  return maxChars <= 0 ? HIDDEN : valueText(readStored(json), maxChars)
+  return maxChars <= 0 ? HIDDEN : valueText(decodeStoredJson(json), maxChars)
 }
 
 export async function storedKey(by: Sends, { group, key }: KeyTarget, maxChars: number): Promise<StoredKey | null> {

@@ -184,7 +184,7 @@ export class StoreViews {
     return { message: `The message to ${nameOfKey(message)} is tried again.` }
   }
   async discard({ force, ...message }: ActionInput<'discard'>): Promise<Done> {
-    if (await this.#trySetAside(message))
+    if (await this.#trySkipFailingEvent(message))
       return { message: `Event ${message.name} is set aside, unless an attempt that has started succeeds.` }
     const [ask, name] = [await this.#reader.asker(), nameOfKey(message)]
     if (force === true) {
@@ -206,7 +206,7 @@ export class StoreViews {
     return { message: `The reminder of ${name} skips its missed times, and is due again at ${next}.` }
   }
   /** Returns false unless the target names a reader of durable events, and the event on which it keeps failing. */
-  async #trySetAside({ group, key, name: number }: MessageTarget): Promise<boolean> {
+  async #trySkipFailingEvent({ group, key, name: number }: MessageTarget): Promise<boolean> {
     const event = { reader: group, number }
     const { answers } = key === '' ? await this.#cluster.askAll('readers', null) : { answers: [] }
     const places = answers.filter(({ value }) =>

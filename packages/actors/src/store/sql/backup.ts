@@ -19,7 +19,7 @@ import { isFailedRead, reasonWithCode } from './sqlite/result-codes.ts'
 /** Makes the backup copy all pages in one step, from one snapshot. A write between steps would restart it. */
 const PAGES_PER_STEP = 2 ** 31 - 1
 /** Marks a file as one without a log, which SQLite can read on a read-only disk. A draft is synced once, at its end. */
-const WITHOUT_LOG = 'pragma journal_mode = memory; pragma synchronous = off'
+const DISABLE_WAL_PRAGMAS = 'pragma journal_mode = memory; pragma synchronous = off'
 
 /**
  * Writes a store as it is at one moment to a new SQLite file, while nodes go on writing. To restore it, stop the nodes,
@@ -36,7 +36,9 @@ export async function backupStore(store: StoreDescription, file: string): Promis
     // SQLite would create a file that all users can read
     const handle = await open(draft, 'wx', 0o600)
     try {
-      await (store.kind === 'sqlite' ? copyFile(dataPath('backupStore:', store.path), draft) : copyServer(store, draft))
+      await (store.kind === 'sqlite'
+        ? backUpSqliteFile(dataPath('backupStore:', store.path), draft)
+        : backUpPostgres(store, draft))
       await handle.sync()
     } finally {
       await handle.close()
@@ -48,7 +50,7 @@ export async function backupStore(store: StoreDescription, file: string): Promis
   })
 }
 
-async function copyFile(from: string, draft: string): Promise<void> {
+async function backUpSqliteFile(from: string, draft: string): Promise<void> {
   const { backup, DatabaseSync } = await import('node:sqlite')
   const source = await SqliteFile.openExisting(from)
   try {
@@ -63,16 +65,16 @@ async function copyFile(from: string, draft: string): Promise<void> {
   const copy = new DatabaseSync(toNamespacedPath(draft))
   try {
     // A backup that is copied over the original file has its inode, so only this shows the restore (`SMALL_COUNTER_LIMIT`).
-    copy.exec(`${WITHOUT_LOG}; update store set origin = 'at a backup'`)
+    copy.exec(`${DISABLE_WAL_PRAGMAS}; update store set origin = 'at a backup'`)
   } finally {
     copy.close()
   }
 }
 
-async function copyServer(from: PostgresDescription, draft: string): Promise<void> {
+async function backUpPostgres(from: PostgresDescription, draft: string): Promise<void> {
   const file = await SqliteFile.open(draft)
   try {
-    file.database.exec(`${WITHOUT_LOG}; begin`)
+    file.database.exec(`${DISABLE_WAL_PRAGMAS}; begin`)
     await copySnapshot(from, sqliteSide(file))
   } finally {
     file.close()

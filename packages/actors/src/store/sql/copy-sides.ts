@@ -75,13 +75,13 @@ export async function openSide(
       return await postgresSide(description, mustExist)
     case 'sqlite': {
       const path = dataPath('copyStore:', description.path)
-      return (mustExist ? await backupSide(path) : undefined) ?? sqliteSide(await SqliteFile.open(path))
+      return (mustExist ? await openBackupForCopy(path) : undefined) ?? sqliteSide(await SqliteFile.open(path))
     }
   }
 }
 
 /** Opens a store without a log, such as a backup, for reading, as its disk may be read-only. Undefined for any other. */
-async function backupSide(path: string): Promise<CopySide | undefined> {
+async function openBackupForCopy(path: string): Promise<CopySide | undefined> {
   const file = await SqliteFile.openReadOnly(path)
   if (file.get<{ journal_mode: string }>('pragma journal_mode')!.journal_mode === 'wal') {
     file.close()

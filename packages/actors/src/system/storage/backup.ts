@@ -8,7 +8,7 @@ import { InvalidCall } from '../../core/errors.ts'
 import { isPartOf } from '../../disk/copied-files.ts'
 import { makeDirectory, syncDirectory } from '../../disk/node-disk.ts'
 import { type Backup, type BackupOptions, saveDataDirs, writeBackup } from '../../hosting/backup.ts'
-import { FOREIGN_FILE, POSTGRES } from '../../hosting/data-copy.ts'
+import { FOREIGN_FILE_REASON, OMITTED_POSTGRES_PATH } from '../../hosting/data-copy.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import { environmentOf } from '../../hosting/recording/recorded.ts'
 import { STORE_FILE, type StoreDescription } from '../../store/description.ts'
@@ -56,7 +56,7 @@ async function syncFile(path: string): Promise<void> {
 async function filesBeside(file: string | undefined, dataDir: string | undefined): Promise<Partial<Backup>> {
   if (dataDir === undefined || !existsSync(dataDir)) return {}
   const others = (await readdir(dataDir)).filter(name => file === undefined || !isPartOf(file, dataDir, name))
-  return { omitted: others.map(path => ({ path, why: FOREIGN_FILE })) }
+  return { omitted: others.map(path => ({ path, why: FOREIGN_FILE_REASON })) }
 }
 
 async function saveActors(
@@ -87,6 +87,6 @@ async function saveActors(
   return {
     ...saved,
     stores: [...stores, STORE_FILE],
-    omitted: omitted.filter(({ path }) => path !== (file ?? POSTGRES)),
+    omitted: omitted.filter(({ path }) => path !== (file ?? OMITTED_POSTGRES_PATH)),
   }
 }

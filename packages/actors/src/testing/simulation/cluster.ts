@@ -387,7 +387,7 @@ export class SimCluster {
   /** Closes all nodes at the end of a test, which has no use for the messages that are left. */
   async close(): Promise<void> {
     this.#isEnding = true
-    for (const node of this.members) node.endsWithOthers = true
+    for (const node of this.members) node.isClosingWithCluster = true
     for (const { world } of this.members) for (const thread of world.threads) thread.hangs = false
     await Promise.all(this.members.map(({ system }) => system.close({ drain: false })))
   }

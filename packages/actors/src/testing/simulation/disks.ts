@@ -11,23 +11,23 @@ import { currentScope } from './waiting.ts'
 
 export const dataDirOf = (node: string): string => `/simulated/${node}`
 /** A host may have built the path with `path.join` on Windows. */
-const withSlashes = (path: string): string => path.replaceAll('\\', '/')
+const withForwardSlashes = (path: string): string => path.replaceAll('\\', '/')
 
 export class SimDisks implements SimulatedFolders {
   /** The `dataDir` of each node that has one, by its id. */
   readonly dataDirs: Map<string, string> = new Map()
-  readonly byPath: Map<string, SimDisk> = new Map()
+  readonly diskByPath: Map<string, SimDisk> = new Map()
   /** The thread that has opened each disk last, and whether it still holds the lock. */
   readonly #owners = new WeakMap<SimDisk, { readonly thread: SimThread; isOpen: boolean }>()
 
   get paths(): string[] {
-    return [...this.byPath.keys()]
+    return [...this.diskByPath.keys()]
   }
   open(path: string): ReturnType<SimulatedFolders['open']> {
     const { thread } = currentScope()!
     const { random } = thread.world
-    const disk = this.byPath.get(withSlashes(path)) ?? new SimDisk(random)
-    this.byPath.set(withSlashes(path), disk)
+    const disk = this.diskByPath.get(withForwardSlashes(path)) ?? new SimDisk(random)
+    this.diskByPath.set(withForwardSlashes(path), disk)
     const last = this.#owners.get(disk)
     if (last?.isOpen === true && !last.thread.gone) throw new StoreError('in-use', `${path} is in use`)
     disk.crash(last?.thread.world.store.hasCrashed === true)
@@ -42,12 +42,12 @@ export class SimDisks implements SimulatedFolders {
 /** A lost thread never gets the callback, and a blocked one gets it late. */
 async function afterDiskDelay(thread: SimThread, run: () => void): Promise<void> {
   const { world } = thread
-  thread.diskWaits++
+  thread.pendingDiskCallbacks++
   await world.after(world.random.delay(world.latency), thread)
   if (thread.hangs) await thread.core.sleep(0)
-  thread.diskWaits--
+  thread.pendingDiskCallbacks--
   run()
 }
 
 simulatedFolders.at = path =>
-  withSlashes(path).startsWith(dataDirOf('')) ? currentScope()?.thread.world.scheduler.disks : undefined
+  withForwardSlashes(path).startsWith(dataDirOf('')) ? currentScope()?.thread.world.scheduler.disks : undefined

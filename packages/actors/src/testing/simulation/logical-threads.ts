@@ -22,7 +22,7 @@ export class SimLogicalThreads implements LogicalThreads {
   readonly #world: World
   readonly #rules: ThreadRules
   /** The threads that were reported as blocked. */
-  readonly #reported = new Set<SimThread>()
+  readonly #reportedBlockedThreads = new Set<SimThread>()
   /** The replacement of each lost or retiring thread, including replacements that are still starting. */
   readonly #successors = new Map<number, number>()
   /** The hot code upgrades that each thread has loaded, by thread number. */
@@ -51,7 +51,7 @@ export class SimLogicalThreads implements LogicalThreads {
   place(preferred?: number, loadOf = (thread: number): number => this.#world.threads[thread]!.actors): number {
     const { threads, random, count } = this.#world
     const current = Array.from({ length: count - 1 }, (_, logicalThread) => threads[this.current(logicalThread + 1)]!)
-    const running = current.filter(thread => thread.state === 'running' && !this.#reported.has(thread))
+    const running = current.filter(thread => thread.state === 'running' && !this.#reportedBlockedThreads.has(thread))
     const blocked = current.filter(({ state }) => state === 'running')
     const starting = current.filter(({ state }) => state === 'starting')
     const awaited = current.filter(({ thread }) => this.awaited(thread))
@@ -81,7 +81,7 @@ export class SimLogicalThreads implements LogicalThreads {
     const event = { thread: thread.thread, ms: blockedAfter, actor: undefined, method: undefined }
     void this.#afterDelay(blockedAfter, () => {
       if (thread.gone) return
-      this.#reported.add(thread)
+      this.#reportedBlockedThreads.add(thread)
       this.#world.emit('threadBlocked', event)
     })
     if (sparesState === true && thread.core.directory.atRisk[0]! > 0) return
@@ -90,7 +90,7 @@ export class SimLogicalThreads implements LogicalThreads {
     )
   }
   get blocked(): number[] {
-    return [...this.#reported].filter(({ gone }) => !gone).map(({ thread }) => thread)
+    return [...this.#reportedBlockedThreads].filter(({ gone }) => !gone).map(({ thread }) => thread)
   }
 
   /** Stops replacing threads. Replacements that have already started continue. */

@@ -30,7 +30,7 @@ export class SimNodeStore implements StoreUser {
   readonly #database: SimDatabase
   readonly #connections = new Map<SimThread, StoreConnection>()
   /** The latest notice of a rewind to each thread. */
-  readonly #notices = new Map<SimThread, Promise<void>>()
+  readonly #rewindNoticeByThread = new Map<SimThread, Promise<void>>()
   #service: StoreService | undefined
 
   constructor(world: World, database: SimDatabase) {
@@ -118,7 +118,7 @@ export class SimNodeStore implements StoreUser {
     } finally {
       await this.#travel(thread)
       // A real port keeps the order, so no answer overtakes the notice of a rewind.
-      if (this.#notices.has(thread)) await this.#notices.get(thread)
+      if (this.#rewindNoticeByThread.has(thread)) await this.#rewindNoticeByThread.get(thread)
     }
   }
 
@@ -151,7 +151,7 @@ export class SimNodeStore implements StoreUser {
       },
       onRewound: () => {
         for (const [thread, connection] of this.#connections)
-          this.#notices.set(
+          this.#rewindNoticeByThread.set(
             thread,
             this.#travel(thread).then(() => connection.onRewound()),
           )

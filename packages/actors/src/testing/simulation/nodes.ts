@@ -10,7 +10,7 @@ import type { Drained } from '../../core/cluster/leave.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
 import { runCluster, type SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
-import { checkedSetup } from './simulate.ts'
+import { resolveSimulationOptions } from './simulate.ts'
 import { checkSimulationOptions, type Simulation, type SimulationOptions } from './simulation.ts'
 import type { SimulatedStore } from './store.ts'
 
@@ -69,7 +69,7 @@ export async function simulateNodes<T>(
   run: (cluster: SimulatedNodes) => Promise<T> | T,
   options: NodesOptions = {},
 ): Promise<T> {
-  const setup = checkedSetup('simulateNodes', options, ['nodes'])
+  const setup = resolveSimulationOptions('simulateNodes', options, ['nodes'])
   const { nodes = 3 } = options
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > 26)
     throw new InvalidCall(`simulateNodes: nodes is ${String(nodes)}; it must be a whole number from 1 to 26`)

@@ -245,7 +245,7 @@ export class SimScheduler {
           continue
         }
         const another = cell.loaded!.interleaves && cell.status === 'running'
-        const waits = scope.waits.size + scope.thread.diskWaits
+        const waits = scope.waits.size + scope.thread.pendingDiskCallbacks
         if (another || waits > 0 || cell.extra?.run?.awaitsDescendants === true) continue
         found = true
         const name = turn.method.name

@@ -7,7 +7,8 @@ import { SYSTEM_OPTIONS } from '../../system/options/options.ts'
 import { runCluster, type SimCluster, type SimClusterOptions } from './cluster.ts'
 import { checkSimulationOptions, runWorld, type Simulation, type SimulationOptions } from './simulation.ts'
 
-type Setup = ReturnType<typeof checkSimulationOptions> & Required<Pick<SimClusterOptions, 'room' | 'disks' | 'onStart'>>
+type SimulationSetup = ReturnType<typeof checkSimulationOptions> &
+  Required<Pick<SimClusterOptions, 'room' | 'disks' | 'onStart'>>
 
 /** The number of unacknowledged bytes that a link accepts before it applies backpressure. */
 const LINK_WINDOW_BYTES = 2 ** 20
@@ -24,7 +25,7 @@ export async function simulate<T>(
   options: SimulationOptions = {},
 ): Promise<T> {
   if (!Number.isSafeInteger(seed)) throw new InvalidCall(`simulate: the seed is a whole number, not ${String(seed)}`)
-  const { onStart, ...parts } = checkedSetup('simulate', options)
+  const { onStart, ...parts } = resolveSimulationOptions('simulate', options)
   if (options.node === undefined) return await runWorld({ seed, ...parts }, sim => run(sim), onStart)
   let cluster: SimCluster
   const restart = (): Simulation => {
@@ -43,7 +44,11 @@ export async function simulate<T>(
 }
 
 /** Validates the options that `simulate` and `simulateNodes` share, and fills in their defaults. */
-export function checkedSetup(call: string, options: SimulationOptions, more: readonly string[] = []): Setup {
+export function resolveSimulationOptions(
+  call: string,
+  options: SimulationOptions,
+  more: readonly string[] = [],
+): SimulationSetup {
   checkOptions(call, options, [...more, ...SYSTEM_OPTIONS, 'latency', 'steps', 'disturb'])
   const balance = balanceSettings(call, options.balance)
   return {

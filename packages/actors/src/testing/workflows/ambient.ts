@@ -27,11 +27,11 @@ export type Reader = (name: string, caller: () => string | undefined) => Substit
 type AnyFunction = (...args: never[]) => unknown
 /** Computes a call's result from substitutes. `real` makes the original call, which also validates the arguments. */
 type Substitute = (from: Substitutes, real: () => unknown, args: unknown[]) => unknown
-type Source = readonly [owner: object, member: string, name: string, substitute?: Substitute]
+type InterceptedGlobal = readonly [owner: object, member: string, name: string, substitute?: Substitute]
 
 const TIMERS = ['setTimeout', 'setInterval']
 /** The reads whose values a run repeats in each replay. */
-const REPLAYED = new Set(['Date()', 'new Date()', 'Date.now()', 'Math.random()', 'crypto.randomUUID()'])
+const REPLAYED_READS = new Set(['Date()', 'new Date()', 'Date.now()', 'Math.random()', 'crypto.randomUUID()'])
 
 const readers = new AsyncLocalStorage<Reader | undefined>()
 let users = 0
@@ -64,7 +64,7 @@ export async function intercepting<T>(work: () => Promise<T>): Promise<T> {
 /** Wraps a workflow's function, and adds its unsafe reads to `found`, as `performance.now() at file:line:column`. */
 export function reportingReads(run: WorkflowFunction, found: Set<string>): WorkflowFunction {
   const reader: Reader = (name, caller) => {
-    const location = REPLAYED.has(name) ? undefined : caller()
+    const location = REPLAYED_READS.has(name) ? undefined : caller()
     if (location !== undefined) found.add(`${name} at ${location}`)
     return undefined
   }
@@ -83,7 +83,7 @@ function withoutReader<T extends object>(methods: T): T {
   return Object.fromEntries(entries) as T
 }
 
-function sources(): Source[] {
+function sources(): InterceptedGlobal[] {
   const uuid: Substitute = from =>
     'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replaceAll('x', () => Math.floor(from.random() * 16).toString(16))
   return [
@@ -99,7 +99,7 @@ function sources(): Source[] {
     [process, 'hrtime', 'process.hrtime()'],
     [process, 'uptime', 'process.uptime()'],
     ...[globalThis, timers, timerPromises].flatMap(owner =>
-      TIMERS.map((timer): Source => [owner, timer, `${timer}()`]),
+      TIMERS.map((timer): InterceptedGlobal => [owner, timer, `${timer}()`]),
     ),
   ]
 }
@@ -130,7 +130,7 @@ function replace(owner: object, member: string, value: unknown): () => void {
   return () => void (original ? Object.defineProperty(owner, member, original) : Reflect.deleteProperty(owner, member))
 }
 
-function intercept([owner, member, name, substitute]: Source): () => void {
+function intercept([owner, member, name, substitute]: InterceptedGlobal): () => void {
   const original: unknown = Reflect.get(owner, member)
   if (typeof original !== 'function') return () => {}
   const apply = (target: AnyFunction, _self: unknown, args: unknown[]): unknown => {

@@ -9,7 +9,7 @@ import type { ChildStart } from '../waiting/children.ts'
 import { INPUT_ROW, readJournal, RETRY_GUARD, RETRY_GUARD_ROW } from '../journal/journal.ts'
 import { report } from '../reports.ts'
 import type { Resident } from '../resident.ts'
-import { cancel, ifSameInput, resume, startForParent, terminate } from '../run-handlers.ts'
+import { cancel, proceedIfSameInput, resume, startChildRun, terminate } from '../run-handlers.ts'
 import { type Failure, runInfoOf, type RunState } from '../run-state.ts'
 import { forgetRun } from '../waiting/results.ts'
 import { usesQueue } from './queue-order.ts'
@@ -24,7 +24,7 @@ export interface RetryOptions {
 }
 
 /** Checks and changes in one turn, since a run that a query has found may have gone on. */
-export async function changeIf(
+export async function changeRunIfMatching(
   run: Resident,
   { status, change, options }: { status: string; change: RunChange; options: RetryOptions | undefined },
   later: () => Later<boolean>,
@@ -69,7 +69,7 @@ export function deleteRun(run: Resident): boolean {
 /** A retried parent needs this child again: from where it has failed, or from its start if the parent has undone it. */
 export function onChildRetry(run: Resident, start: ChildStart, isUndone: boolean): Promise<void> | void {
   const proceed = (): void => retryChild(run, start, isUndone)
-  return isChildOf(run, start) && !start.keepsInput ? proceed() : ifSameInput(run, start, proceed)
+  return isChildOf(run, start) && !start.keepsInput ? proceed() : proceedIfSameInput(run, start, proceed)
 }
 
 const isChildOf = ({ state }: Resident, { parent }: ChildStart): boolean =>
@@ -90,7 +90,7 @@ function retryChild(run: Resident, start: ChildStart, isUndone: boolean): void {
     const why = 'it was deleted before its parent was retried, so it repeats all its steps; give it a longer keep'
     report(keyData, { kind: 'warning', why })
   }
-  startForParent(run, start)
+  startChildRun(run, start)
 }
 
 /** Lets a run that has ended go on with an empty journal. Unless it was done, it takes over what it can. */

@@ -28,7 +28,7 @@ export class UnheardSignals {
   #isLatestSuspect = false
   #lastCallRound = 0
   /** True once a race is decided whose losers races.ts cannot see. Until then, each suspect is a branch that is needed. */
-  #hasHiddenLosers = false
+  #hasUntrackedRaceLosers = false
 
   constructor(onLost: (why: string) => void) {
     this.#onSignalLost = onLost
@@ -36,7 +36,7 @@ export class UnheardSignals {
 
   onRace(entrants: Iterable<unknown>, result: Promise<unknown>): void {
     if (Array.isArray(entrants) && entrants.every(isTracked)) return
-    const onDecided = (): void => void (this.#hasHiddenLosers = true)
+    const onDecided = (): void => void (this.#hasUntrackedRaceLosers = true)
     result.then(onDecided, onDecided)
   }
 
@@ -78,7 +78,7 @@ export class UnheardSignals {
     const suspect = this.#lastByName.get(name)
     this.#lastByName.delete(name)
     // a function that keeps a promise, and uses it twice, has not forgotten it
-    if (suspect !== undefined && this.#hasHiddenLosers && countUses(suspect.promise!.promise) === 1)
+    if (suspect !== undefined && this.#hasUntrackedRaceLosers && countUses(suspect.promise!.promise) === 1)
       this.#onSignalLost(
         `${describeCall(suspect)} has taken a signal after the run had moved on. ${ADVICE}. Send the signal again if it is needed, and resume the run`,
       )

@@ -14,9 +14,9 @@ type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, 
 export function sendToAwakeKeys(ctx: ShardContext, group: string, call: unknown[]): unknown {
   const { live } = ctx.state
   const gate = keyGate(ctx, group)
-  const waking = [...gate.waitingKeys()].filter(key => !live.has(key) && !key.endsWith(returnedOf('')))
+  const waking = [...gate.keysWithParkedMessages()].filter(key => !live.has(key) && !key.endsWith(returnedOf('')))
   const actorOf = (key: string): UntypedRef | undefined => {
-    const actor = gate.isSpilling ? undefined : live.get(key)
+    const actor = gate.hasSpilledMessages ? undefined : live.get(key)
     return actor === undefined || actor.ending || isGone(ctx, actor.child) ? undefined : actor.child
   }
   return fanOut(ctx, [...live.keys(), ...waking], call, actorOf, [ctx.self.id])

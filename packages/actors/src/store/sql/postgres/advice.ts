@@ -51,6 +51,6 @@ export function demandsTls(message: string): boolean {
 }
 
 /** True if the server has no TLS, none that this client can use, or no rule that lets this user connect with it. */
-export function refusesTls(code: string, message: string): boolean {
+export function isTlsRefusal(code: string, message: string): boolean {
   return /^(ERR_SSL|EPROTO)/.test(code) || /not support SSL|establishing an SSL|pg_hba\.conf/.test(message)
 }

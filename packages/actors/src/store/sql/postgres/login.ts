@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net'
 import type { Client, ClientConfig } from 'pg'
 import { reasonOf } from '../../errors.ts'
-import { adviceFor, demandsTls, refusesTls } from './advice.ts'
+import { adviceFor, demandsTls, isTlsRefusal } from './advice.ts'
 import type { ConnectionParameters } from './url.ts'
 
 /** No connection was made. After a failure of the kind `refused`, an operator must act, as the message says. */
@@ -142,7 +142,7 @@ export class Login {
     if (this.#whyStale !== undefined) return new ConnectFailure('unavailable', `${reason}; ${this.#whyStale}`)
     const { code = '' } = error as { code?: string }
     const advice = adviceFor(code, reason)
-    const Failure = this.#client.ssl && refusesTls(code, reason) ? TlsRefused : ConnectFailure
+    const Failure = this.#client.ssl && isTlsRefusal(code, reason) ? TlsRefused : ConnectFailure
     return advice ? new Failure('refused', `${reason}; ${advice}`) : new Failure('unavailable', reason)
   }
 }

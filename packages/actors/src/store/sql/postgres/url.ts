@@ -4,7 +4,7 @@
 // Invariants:
 // - No error quotes any part of the string. After a typing mistake, any part may be the password.
 // - A URL that `pg` can read names the same database here.
-import { HIDDEN_URL } from '../../description.ts'
+import { REDACTED_URL } from '../../description.ts'
 import { StoreUnusable } from '../../errors.ts'
 
 /** The parameters that have an effect, each with the environment variable that is its default. */
@@ -58,7 +58,7 @@ export function badUrl(problem: string): StoreUnusable {
 
 /** Returns the parameters that the string itself has. */
 export function parseConnectionString(text: string): ConnectionParameters {
-  if (text === HIDDEN_URL) throw badUrl('JSON hides a URL that has a password; pass the URL itself to postgres()')
+  if (text === REDACTED_URL) throw badUrl('JSON hides a URL that has a password; pass the URL itself to postgres()')
   const parameters = fromPairs(/^postgres(ql)?:\/\//.test(text) ? parseUrl(text) : parsePairs(text))
   const { host, dbname, user, options } = parameters
   // errors quote these four

@@ -18,8 +18,8 @@ import { reasonOf, StoreUnavailable, StoreUnusable } from '../../errors.ts'
 import { pageOf } from '../../pages.ts'
 import { checkFormat, damaged, missing, type StoreRecord } from '../format.ts'
 import { type Database, limited, type PagedSelect, type SqlValue, type Statement } from '../queries.ts'
-import { OpenFiles } from './open-files.ts'
-import { CODES, codeOf, isBusy, reasonWithCode } from './result-codes.ts'
+import { SqliteFileMonitor } from './open-files.ts'
+import { SQLITE_CODES, codeOf, isBusy, reasonWithCode } from './result-codes.ts'
 import { APPLICATION_ID, SQLITE_MIGRATIONS } from './schema.ts'
 
 /** How long a call waits for another process's lock before it fails, and is reported. */
@@ -29,7 +29,7 @@ const OPEN_TIMEOUT_MS = 60_000
 /** A write-ahead log that has grown beyond this size is truncated at its next checkpoint. */
 const MAX_IDLE_LOG_BYTES = 64 * 2 ** 20
 /** The size of the log at which SQLite would run a checkpoint by itself. */
-const CHECKPOINT_BYTES = 4 * 2 ** 20
+const WAL_CHECKPOINT_BYTES = 4 * 2 ** 20
 
 /**
  * Before these releases, a checkpoint can lose the commit of another connection that restarts the log at that moment:
@@ -47,10 +47,10 @@ export class SqliteFile implements Database {
   /** The store's id, once the file is open. */
   id = ''
   readonly #statements = new Map<string, StatementSync>()
-  readonly #locksCheckpoints = hasCheckpointRace(process.versions['sqlite'])
+  readonly #needsCheckpointLock = hasCheckpointRace(process.versions['sqlite'])
   /** Undefined until the file is open for writing. */
-  #files: OpenFiles | undefined
-  #loss: StoreUnusable | undefined
+  #files: SqliteFileMonitor | undefined
+  #fileLossError: StoreUnusable | undefined
   #isClosed = false
 
   private constructor(path: string, database: DatabaseSync) {
@@ -67,8 +67,8 @@ export class SqliteFile implements Database {
       return file
     } catch (error) {
       file.close()
-      if (codeOf(error) === CODES.error) throw damaged(path, reasonOf(error))
-      const isRefused = codeOf(error) === CODES.readOnly || codeOf(error) === CODES.cannotOpen
+      if (codeOf(error) === SQLITE_CODES.error) throw damaged(path, reasonOf(error))
+      const isRefused = codeOf(error) === SQLITE_CODES.readOnly || codeOf(error) === SQLITE_CODES.cannotOpen
       throw isRefused ? cannotOpen(path, error) : file.explain(error)
     }
   }
@@ -137,7 +137,7 @@ export class SqliteFile implements Database {
   async transaction<T>(mode: 'read' | 'write' | 'unsynced', work: () => T): Promise<T> {
     const attempt = (): T => {
       const result = mode === 'unsynced' ? this.#unsynced(work) : this.#atomically(mode, work)
-      if (mode !== 'read') this.#afterCommit()
+      if (mode !== 'read') this.#verifyFilesAfterCommit()
       return result
     }
     try {
@@ -178,8 +178,8 @@ export class SqliteFile implements Database {
   /** Turns an error of SQLite into one that names the file. */
   explain(error: unknown): Error {
     if (error instanceof TroupeError) return error
-    if (codeOf(error) === CODES.corrupt) return damaged(this.path, reasonWithCode(error))
-    if (codeOf(error) === CODES.notADatabase)
+    if (codeOf(error) === SQLITE_CODES.corrupt) return damaged(this.path, reasonWithCode(error))
+    if (codeOf(error) === SQLITE_CODES.notADatabase)
       return foreign(this.path, 'it is no SQLite database, or its header is damaged')
     return new StoreUnavailable(`the store at ${this.path} has failed: ${reasonWithCode(error)}`)
   }
@@ -201,8 +201,10 @@ export class SqliteFile implements Database {
     if (mode !== 'wal') throw new StoreUnusable(`the store at ${this.path} cannot have a log; put it on a local disk`)
     // on macOS only `fullfsync` reaches the disk itself
     this.database.exec('pragma synchronous = full; pragma fullfsync = on')
-    if (this.#locksCheckpoints) this.database.exec('pragma wal_autocheckpoint = 0')
-    this.database.exec(`pragma journal_size_limit = ${this.#locksCheckpoints ? CHECKPOINT_BYTES : MAX_IDLE_LOG_BYTES}`)
+    if (this.#needsCheckpointLock) this.database.exec('pragma wal_autocheckpoint = 0')
+    this.database.exec(
+      `pragma journal_size_limit = ${this.#needsCheckpointLock ? WAL_CHECKPOINT_BYTES : MAX_IDLE_LOG_BYTES}`,
+    )
     if (format < migrations.length) {
       this.#atomically('write', () => {
         // read again under the lock, as another process may have come first
@@ -214,7 +216,7 @@ export class SqliteFile implements Database {
     }
     this.database.prepare('select 1 from actor, entry, receipt, message, writer') // throws if one is missing
     this.id = this.#record()!.id
-    this.#files = new OpenFiles(this.#Database, this.path)
+    this.#files = new SqliteFileMonitor(this.#Database, this.path)
   }
 
   get #Database(): typeof DatabaseSync {
@@ -230,15 +232,15 @@ export class SqliteFile implements Database {
   }
 
   /** Throws unless a restart would find the commit. */
-  #afterCommit(): void {
+  #verifyFilesAfterCommit(): void {
     const files = this.#files!
-    const loss = files.findLoss()
+    const loss = files.findDeletedOrReplacedFile()
     // the earlier commits in a deleted log would end with this process
-    const isDue = loss?.isLogDeleted ?? (this.#locksCheckpoints && files.logBytes > CHECKPOINT_BYTES)
+    const isDue = loss?.isLogDeleted ?? (this.#needsCheckpointLock && files.logBytes > WAL_CHECKPOINT_BYTES)
     if (isDue) this.#tryCheckpoint(loss === undefined)
     if (loss === undefined) return
     const advice = 'restart this process, and restore a backup first if the data is gone'
-    throw (this.#loss = new StoreUnusable(
+    throw (this.#fileLossError = new StoreUnusable(
       `${loss.what} while the store was open, so it stores nothing more; ${advice}`,
     ))
   }
@@ -288,7 +290,7 @@ export class SqliteFile implements Database {
     const deadline = performance.now() + timeoutMs
     for (;;) {
       if (this.#isClosed) throw new StoreUnavailable('the store is closed')
-      if (this.#loss !== undefined) throw this.#loss
+      if (this.#fileLossError !== undefined) throw this.#fileLossError
       try {
         return attempt()
       } catch (error) {

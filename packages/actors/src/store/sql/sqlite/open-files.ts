@@ -7,10 +7,10 @@
 import { type BigIntStats, closeSync, openSync, readSync, realpathSync, statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
-import { CODES, codeOf } from './result-codes.ts'
+import { SQLITE_CODES, codeOf } from './result-codes.ts'
 
 /** The row of the table `store` in the main file, without the commits that are only in the log. */
-interface Checkpointed {
+interface CheckpointedStoreRow {
   readonly id: string
   readonly counter: number
   readonly origin: string | null
@@ -18,18 +18,18 @@ interface Checkpointed {
 
 const stat = (path: string): BigIntStats | undefined => statSync(path, { bigint: true, throwIfNoEntry: false })
 
-export class OpenFiles {
+export class SqliteFileMonitor {
   /** The size of the log at the latest check. */
   logBytes = 0
   readonly #Database: typeof DatabaseSync
   /** The main file, the log and its index. An inode is not reused while SQLite has it open. */
   readonly #files: readonly { readonly path: string; readonly inode: bigint | undefined }[]
-  /** The log's descriptor. It stays open, as each commit reads the first byte into `#magic`. */
-  readonly #log: number
-  readonly #magic = new Uint8Array(1)
-  /** The modification time of the main file at which `#checkpointed` was read. */
+  /** The log's descriptor. It stays open, as each commit reads the first byte into `#logFirstByte`. */
+  readonly #logDescriptor: number
+  readonly #logFirstByte = new Uint8Array(1)
+  /** The modification time of the main file at which `#checkpointedRow` was read. */
   #modifiedAt: bigint | undefined
-  #checkpointed: Checkpointed | undefined
+  #checkpointedRow: CheckpointedStoreRow | undefined
 
   /** The connection must have used its log already. */
   constructor(Database: typeof DatabaseSync, path: string) {
@@ -37,15 +37,15 @@ export class OpenFiles {
     this.#Database = Database
     this.#files = [real, `${real}-wal`, `${real}-shm`].map(one => ({ path: one, inode: stat(one)?.ino }))
     this.#isOverwritten(stat(real)!)
-    this.#log = openSync(`${real}-wal`, 'r')
+    this.#logDescriptor = openSync(`${real}-wal`, 'r')
   }
 
   close(): void {
-    closeSync(this.#log)
+    closeSync(this.#logDescriptor)
   }
 
   /** Returns what has happened to one of the files, or undefined if a restart would find the latest commit. */
-  findLoss(): { readonly what: string; readonly isLogDeleted: boolean } | undefined {
+  findDeletedOrReplacedFile(): { readonly what: string; readonly isLogDeleted: boolean } | undefined {
     const found: BigIntStats[] = []
     for (const { path, inode } of this.#files) {
       const stats = stat(path)
@@ -54,7 +54,7 @@ export class OpenFiles {
       found.push(stats)
     }
     this.logBytes = Number(found[1]!.size)
-    const overwritten = this.#isOverwritten(found[0]!) ? 0 : this.#hasLostHeader() ? 1 : undefined
+    const overwritten = this.#isOverwritten(found[0]!) ? 0 : this.#hasLogLostHeader() ? 1 : undefined
     if (overwritten === undefined) return undefined
     return { what: `${this.#files[overwritten]!.path} has been overwritten`, isLogDeleted: false }
   }
@@ -62,30 +62,32 @@ export class OpenFiles {
   /** `cp` keeps the inode. Only a checkpoint may write the main file, and that never takes it back to an earlier state. */
   #isOverwritten({ mtimeNs }: BigIntStats): boolean {
     if (mtimeNs === this.#modifiedAt) return false
-    const before = this.#checkpointed
+    const before = this.#checkpointedRow
     try {
-      const now = (this.#checkpointed = this.#readCheckpointState())
+      const now = (this.#checkpointedRow = this.#readCheckpointState())
       this.#modifiedAt = mtimeNs
       const isCopy = now.origin !== before?.origin && now.origin?.startsWith('at a ') === true
       return isCopy || (before !== undefined && (now.id !== before.id || now.counter < before.counter))
     } catch (error) {
       // A file looks damaged during a checkpoint, so the next check reads it again. A new store has no table yet.
-      if (codeOf(error) !== CODES.corrupt) this.#modifiedAt = mtimeNs
-      return before !== undefined && (codeOf(error) === CODES.error || codeOf(error) === CODES.notADatabase)
+      if (codeOf(error) !== SQLITE_CODES.corrupt) this.#modifiedAt = mtimeNs
+      return (
+        before !== undefined && (codeOf(error) === SQLITE_CODES.error || codeOf(error) === SQLITE_CODES.notADatabase)
+      )
     }
   }
 
-  #readCheckpointState(): Checkpointed {
+  #readCheckpointState(): CheckpointedStoreRow {
     const main = new this.#Database(`${pathToFileURL(this.#files[0]!.path).href}?immutable=1`, { readOnly: true })
     try {
-      return main.prepare('select id, counter, origin from store').get() as unknown as Checkpointed
+      return main.prepare('select id, counter, origin from store').get() as unknown as CheckpointedStoreRow
     } finally {
       main.close()
     }
   }
 
   /** After a log has been emptied, SQLite writes at its old offset, behind a hole. It holds no lock on that file. */
-  #hasLostHeader(): boolean {
-    return readSync(this.#log, this.#magic, 0, 1, 0) === 1 && this.#magic[0] !== 0x37
+  #hasLogLostHeader(): boolean {
+    return readSync(this.#logDescriptor, this.#logFirstByte, 0, 1, 0) === 1 && this.#logFirstByte[0] !== 0x37
   }
 }

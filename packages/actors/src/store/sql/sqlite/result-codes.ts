@@ -2,7 +2,7 @@
 import { reasonOf } from '../../errors.ts'
 
 /** SQLite's primary result codes. */
-export const CODES = {
+export const SQLITE_CODES = {
   error: 1,
   busy: 5,
   readOnly: 8,
@@ -14,7 +14,7 @@ export const CODES = {
 }
 
 /** For the primary codes that a file can cause: the name, and then the suffixes of the extended codes, in their order. */
-const NAMES: Readonly<Record<number, string>> = {
+const SQLITE_CODE_NAMES: Readonly<Record<number, string>> = {
   5: 'BUSY RECOVERY SNAPSHOT TIMEOUT',
   8: 'READONLY RECOVERY CANTLOCK ROLLBACK DBMOVED CANTINIT DIRECTORY',
   10: `IOERR READ SHORT_READ WRITE FSYNC DIR_FSYNC TRUNCATE FSTAT UNLOCK RDLOCK DELETE BLOCKED NOMEM ACCESS
@@ -28,18 +28,20 @@ const NAMES: Readonly<Record<number, string>> = {
 const extendedCodeOf = (error: unknown): number => (error as { errcode?: number }).errcode ?? 0
 
 export const codeOf = (error: unknown): number => extendedCodeOf(error) & 0xff
-export const isBusy = (error: unknown): boolean => codeOf(error) === CODES.busy || codeOf(error) === CODES.protocol
+export const isBusy = (error: unknown): boolean =>
+  codeOf(error) === SQLITE_CODES.busy || codeOf(error) === SQLITE_CODES.protocol
 /** Returns true if a statement has failed because of invalid values, so that a retry cannot succeed. */
-export const isBadValue = (error: unknown): boolean => error instanceof TypeError || codeOf(error) === CODES.constraint
+export const isBadValue = (error: unknown): boolean =>
+  error instanceof TypeError || codeOf(error) === SQLITE_CODES.constraint
 /** Returns true for damage, SQLITE_IOERR_READ and SQLITE_IOERR_SHORT_READ. In a copy, they concern the source. */
 export const isFailedRead = (error: unknown): boolean =>
-  codeOf(error) === CODES.corrupt || [266, 522].includes(extendedCodeOf(error))
+  codeOf(error) === SQLITE_CODES.corrupt || [266, 522].includes(extendedCodeOf(error))
 
 /** Returns an error's message with its extended code, as "disk I/O error" alone stands for dozens of causes. */
 export function reasonWithCode(error: unknown): string {
   const code = extendedCodeOf(error)
   if (code === 0) return reasonOf(error)
-  const names = NAMES[codeOf(error)]?.split(/\s+/) ?? []
+  const names = SQLITE_CODE_NAMES[codeOf(error)]?.split(/\s+/) ?? []
   const name = code >> 8 === 0 ? names[0] : names[code >> 8] && `${names[0]}_${names[code >> 8]}`
   return `${reasonOf(error)}, ${name === undefined ? '' : `SQLITE_${name}, `}code ${code}`
 }
