@@ -42,14 +42,14 @@ class Chunk<T> {
     return { bytes, start, end: start + words[at + LENGTH]!, tag: words[at + TAG]!, size: words[at + SIZE]!, object }
   }
 }
-const wordsFor = (length: number): number => HEADER_WORDS + ((length + 3) >> 2)
+const recordWordsFor = (length: number): number => HEADER_WORDS + ((length + 3) >> 2)
 
 export class PackedQueue<T> {
   count = 0
   readonly #budget: MessageBudget | undefined
-  #first: Chunk<T> | undefined = undefined
-  #last: Chunk<T> | undefined = undefined
-  #read = 0
+  #firstChunk: Chunk<T> | undefined = undefined
+  #lastChunk: Chunk<T> | undefined = undefined
+  #readPosition = 0
 
   constructor(budget: MessageBudget | undefined) {
     this.#budget = budget
@@ -57,16 +57,16 @@ export class PackedQueue<T> {
 
   /** The object of the newest record that has one in the current buffer. */
   get lastObject(): T | undefined {
-    return this.#last?.objects.at(-1)
+    return this.#lastChunk?.objects.at(-1)
   }
   /** Adds a record with a copy of `body`. Its length, `tag` and `size` must fit into 31 bits. */
   push(body: Readonly<Packed> | undefined, object: T | undefined, tag = 0, size = 0): void {
     const length = body === undefined ? 0 : body.end - body.start
-    const chunk = this.#chunkFor(wordsFor(length))
+    const chunk = this.#chunkWithRoomFor(recordWordsFor(length))
     const { bytes, words, objects, written: at } = chunk
     if (object !== undefined && object !== objects.at(-1)) {
       objects.push(object)
-      this.#budget?.addHeap(OBJECT_HEAP_BYTES)
+      this.#budget?.addHeapBytes(OBJECT_HEAP_BYTES)
     }
     words[at + LENGTH] = length
     words[at + TAG] = tag
@@ -75,41 +75,41 @@ export class PackedQueue<T> {
     const start = 4 * (at + HEADER_WORDS)
     if (length > MAX_LOOP_COPY_BYTES) copyBytes(body!.bytes, body!.start, body!.end, bytes, start)
     else for (let i = 0; i < length; i++) bytes[start + i] = body!.bytes[body!.start + i]!
-    chunk.written += wordsFor(length)
-    this.#budget?.addPacked(4 * wordsFor(length))
+    chunk.written += recordWordsFor(length)
+    this.#budget?.addPackedBytes(4 * recordWordsFor(length))
     this.count++
   }
-  #chunkFor(words: number): Chunk<T> {
-    const last = this.#last
+  #chunkWithRoomFor(words: number): Chunk<T> {
+    const last = this.#lastChunk
     if (last !== undefined && last.written + words <= last.words.length) return last
     const usual = Math.min(MAX_CHUNK_BYTES, last === undefined ? MIN_CHUNK_BYTES : 2 * last.bytes.length)
     // A whole number of such records fits, so that large ones of one size leave no gap.
     const chunk = new Chunk<T>(4 * words * Math.max(1, Math.floor(usual / (4 * words))))
-    this.#budget?.addHeap(CHUNK_HEAP_BYTES)
-    if (last === undefined) this.#first = chunk
+    this.#budget?.addHeapBytes(CHUNK_HEAP_BYTES)
+    if (last === undefined) this.#firstChunk = chunk
     else last.next = chunk
-    return (this.#last = chunk)
+    return (this.#lastChunk = chunk)
   }
 
   /** Takes the oldest record. The queue must not be empty. */
   shift(): PackedRecord<T> {
-    const chunk = this.#first!
-    const record = chunk.recordAt(this.#read)
-    const words = wordsFor(record.end - record.start)
-    this.#read += words
-    this.#budget?.addPacked(-4 * words)
+    const chunk = this.#firstChunk!
+    const record = chunk.recordAt(this.#readPosition)
+    const words = recordWordsFor(record.end - record.start)
+    this.#readPosition += words
+    this.#budget?.addPackedBytes(-4 * words)
     this.count--
-    if (this.#read === chunk.written) {
-      this.#read = 0
-      this.#first = chunk.next
-      if (chunk === this.#last) this.#last = undefined
-      this.#budget?.addHeap(-CHUNK_HEAP_BYTES - OBJECT_HEAP_BYTES * (chunk.objects.length - 1))
+    if (this.#readPosition === chunk.written) {
+      this.#readPosition = 0
+      this.#firstChunk = chunk.next
+      if (chunk === this.#lastChunk) this.#lastChunk = undefined
+      this.#budget?.addHeapBytes(-CHUNK_HEAP_BYTES - OBJECT_HEAP_BYTES * (chunk.objects.length - 1))
     }
     return record
   }
   /** Yields the records, the oldest first, even if `shift` takes them meanwhile. */
   *[Symbol.iterator](): Generator<PackedRecord<T>> {
-    for (let chunk = this.#first, at = this.#read; chunk !== undefined; chunk = chunk.next, at = 0)
-      for (; at < chunk.written; at += wordsFor(chunk.words[at + LENGTH]!)) yield chunk.recordAt(at)
+    for (let chunk = this.#firstChunk, at = this.#readPosition; chunk !== undefined; chunk = chunk.next, at = 0)
+      for (; at < chunk.written; at += recordWordsFor(chunk.words[at + LENGTH]!)) yield chunk.recordAt(at)
   }
 }

@@ -15,13 +15,13 @@ export interface MailboxSize {
 }
 
 /** The default for whichever limit a program leaves out of the option `mailbox`. */
-const BOUNDED_MAILBOX: MailboxSize = { capacity: 2 ** 21, bytes: 128 * 2 ** 20 }
+const DEFAULT_MAILBOX_LIMITS: MailboxSize = { capacity: 2 ** 21, bytes: 128 * 2 ** 20 }
 
 /** Returns the limits for a `mailbox` option. `inherited` are those without it. */
 export function mailboxSizeOf(inherited: MailboxSize, rules: Partial<MailboxSize> = {}): MailboxSize {
   const isSet = Object.values<unknown>(rules).some(value => value !== undefined)
   const isUnlimited = inherited.capacity === Infinity && inherited.bytes === Infinity
-  const { capacity, bytes } = isSet && isUnlimited ? BOUNDED_MAILBOX : inherited
+  const { capacity, bytes } = isSet && isUnlimited ? DEFAULT_MAILBOX_LIMITS : inherited
   return { capacity: rules.capacity ?? capacity, bytes: rules.bytes ?? bytes }
 }
 

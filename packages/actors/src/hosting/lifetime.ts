@@ -10,7 +10,7 @@ import type { Context } from '../core/context/context.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { hasOnlyStartedWork, hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
-import { servedElsewhere, warnOfDropped } from '../core/supervision/standing-work.ts'
+import { actorsOfKeysServedElsewhere, warnOfDropped } from '../core/supervision/standing-work.ts'
 import { cutContext } from '../core/supervision/cuts.ts'
 import { startedGoroutines } from '../core/supervision/started-goroutines.ts'
 import type { Cell } from '../core/turns/cell.ts'
@@ -41,8 +41,8 @@ export function setServedElsewhere(ctx: Sends, ref: AnyRef, isElsewhere: boolean
   const { core } = receiver(ctx)
   const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
   if (cell === undefined) return
-  if (isElsewhere) servedElsewhere.add(cell)
-  else servedElsewhere.delete(cell)
+  if (isElsewhere) actorsOfKeysServedElsewhere.add(cell)
+  else actorsOfKeysServedElsewhere.delete(cell)
 }
 
 /** The actors that `stopIfRenewable` is about to stop. */
@@ -85,7 +85,7 @@ export function stopAsIdle(ctx: Sends): void {
 }
 
 /**
- * Returns the getters and prototypes that copying the caller's state would lose. Send both together, for `withShape`.
+ * Returns the getters and prototypes that copying the caller's state would lose. Send both together, for `restoreStateShape`.
  */
 export function shapeOfCallerState(ctx: Sends): StateShape | undefined {
   return shapeOfState(receiver(ctx).cell!)

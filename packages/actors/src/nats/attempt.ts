@@ -5,7 +5,7 @@
 //   one its state.
 // - An event is tried again only on the state that it had met before, or if its handler is idempotent.
 import { inside } from '../api/wrapper.ts'
-import { shapeOf, withShape } from '../core/actors/state-shape.ts'
+import { shapeOf, restoreStateShape } from '../core/actors/state-shape.ts'
 import { type BehaviorValue, plainOf, stateOf } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { messageOf, NotSendable, relocated } from '../core/errors.ts'
@@ -83,7 +83,11 @@ export class Attempt {
           Object.values(inner.options ?? {}).some(rules => rules?.interleave && !rules.readonly)
         )
           throw new Error('an interleaving handler may have changed it meanwhile')
-        ctx.state = withShape(shape, () => (inner.restore === undefined ? plain : inner.restore(plain)), newState)
+        ctx.state = restoreStateShape(
+          shape,
+          () => (inner.restore === undefined ? plain : inner.restore(plain)),
+          newState,
+        )
       }
     } catch (error) {
       return () => {

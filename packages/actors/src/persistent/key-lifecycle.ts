@@ -11,8 +11,8 @@ import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping } from '../core/supervision/stop.ts'
 import { reincarnate } from '../core/supervision/lifecycle.ts'
 import { replaceEarlierTimers } from '../core/supervision/renewed-work.ts'
-import { markOwnEnd } from '../core/supervision/returned-messages.ts'
-import { watchForDoubledGoroutines } from '../core/supervision/started-goroutines.ts'
+import { markSelfInitiatedStop } from '../core/supervision/returned-messages.ts'
+import { watchForDuplicateGoroutines } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
 import type { WakeQueue } from '../hosting/overload/wake-queue.ts'
 import type { Claimed } from '../store/contract.ts'
@@ -202,7 +202,7 @@ export class KeyLifecycle {
       if (storedState.isMigrated) data.transact(() => {})
       return started()
     }
-    watchForDoubledGoroutines(cell)
+    watchForDuplicateGoroutines(cell)
     turns.hook(
       cell,
       'started',
@@ -320,7 +320,7 @@ export class KeyLifecycle {
     activation.inbox.close()
     activation.takeBackEndedTurn()
     // Unless the actor moves, it stops, and the key gets a new one.
-    if (activation.hasRunawayTurn && why !== 'moved') markOwnEnd(cell).isImmediate = true
+    if (activation.hasRunawayTurn && why !== 'moved') markSelfInitiatedStop(cell).isImmediate = true
     activation.lateChanges?.check()
     this.#ownership.stop()
     try {

@@ -198,9 +198,9 @@ export class TransactionOutbox extends Outbox {
     const effect: Effect = error => (error === undefined ? send() : drop?.(error))
     let isResent = false
     const { budget } = this.#activation.cell.core.platform
-    budget.addHeap(bytes + HELD_SEND_BYTES)
+    budget.addHeapBytes(bytes + HELD_SEND_BYTES)
     transactions.hold(error => {
-      budget.addHeap(-bytes - HELD_SEND_BYTES)
+      budget.addHeapBytes(-bytes - HELD_SEND_BYTES)
       if (!isResent) effect(error)
     })
     transactions.resendIfForeign(() => {

@@ -8,7 +8,7 @@
 // - Only behaviors with a `checkpoint` keep their state: they declare that it can be plain data and is worth keeping.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
 import { composed, declareTraits } from '@troupe/actors/hosting'
-import { isWorking, shapeOfCallerState, stateOfParent, stopAsIdle, withShape } from '@troupe/actors/internal'
+import { isWorking, shapeOfCallerState, stateOfParent, stopAsIdle, restoreStateShape } from '@troupe/actors/internal'
 import { definitionOf } from './definition.ts'
 import type { KeptState, ShardKeys } from './saved-keys.ts'
 
@@ -64,7 +64,7 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
       state: ({ init, kept }: PassivatableInit) => {
         if (kept === undefined) return state(init)
         const build = (): unknown => (restore === undefined ? kept.state : restore(kept.state))
-        return withShape(kept.shape, build, () => state(init))
+        return restoreStateShape(kept.shape, build, () => state(init))
       },
       handlers: {
         ...handlers,

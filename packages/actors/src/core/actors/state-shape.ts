@@ -22,10 +22,14 @@ export interface StateShape {
 }
 
 /** Calls the behavior's `state()` with the actor's init. */
-export type NewState = () => unknown
+export type InitialStateFactory = () => unknown
 
 /** Returns undefined if a message would lose nothing of the state. Throws NotSendable for what cannot be put back. */
-export function shapeOf(behavior: BehaviorValue, state: unknown, newState: NewState): StateShape | undefined {
+export function shapeOf(
+  behavior: BehaviorValue,
+  state: unknown,
+  newState: InitialStateFactory,
+): StateShape | undefined {
   const survey = new StateSurvey(behavior, state)
   const { bare, getters, refs } = survey
   const refOptions: [ActorRef, AskLimits][] = []
@@ -49,21 +53,21 @@ export function getterPathsOf(survey: StateSurvey, fresh: unknown): FieldPath[] 
     if (path === undefined) throw refusal('a getter inside an array, a Map or a Set')
     const getter = getterAt(fresh, path)
     if (getter === undefined) throw refusal('a getter or setter that state() does not define')
-    if (!getterReadsThis(holder, name)) throw refusal("a getter that does not read the state through 'this'")
-    if (!getterReturnsTheSame(holder, name, getter))
+    if (!doesGetterReadThis(holder, name)) throw refusal("a getter that does not read the state through 'this'")
+    if (!doGettersAgree(holder, name, getter))
       throw refusal("a getter that reads a variable of state() instead of 'this'")
     return path
   })
 }
 /** A getter that ignores `this` reads variables of one call of `state()`, and those of the next call hold other data. */
-function getterReadsThis(holder: object, name: string): boolean {
+function doesGetterReadThis(holder: object, name: string): boolean {
   let isRead = false
   const noteAnyTrap = new Proxy({}, { get: () => void (isRead = true) })
   Reflect.get(holder, name, new Proxy(holder, noteAnyTrap))
   return isRead
 }
 /** True if the getter of a new state returns for `holder` what its own does. One that reads a clock cannot be compared. */
-function getterReturnsTheSame(holder: object, name: string, fresh: PropertyDescriptor): boolean {
+function doGettersAgree(holder: object, name: string, fresh: PropertyDescriptor): boolean {
   const hashOf = (value: unknown): number => new ValueHasher(undefined).hash(value)
   const own = hashOf(Reflect.get(holder, name))
   return own === hashOf(fresh.get!.call(holder)) || own !== hashOf(Reflect.get(holder, name))
@@ -76,7 +80,11 @@ export function getterAt(state: unknown, path: FieldPath): PropertyDescriptor | 
 }
 
 /** Returns the state that `build` makes of a copy, as with `restore` or `upgrade`, with all that its shape lists. */
-export function withShape(shape: StateShape | undefined, build: () => unknown, newState: NewState): unknown {
+export function restoreStateShape(
+  shape: StateShape | undefined,
+  build: () => unknown,
+  newState: InitialStateFactory,
+): unknown {
   for (const object of shape?.bare ?? []) Object.setPrototypeOf(object, null)
   for (const [ref, limits] of shape?.refOptions ?? []) Object.assign(ref, { limits })
   const state = build()

@@ -11,21 +11,21 @@ import { formatKey } from '../values/sendable.ts'
 import { ActorRef } from './ref.ts'
 
 /** A property of a plain object, a position in an array, or `undefined` for a place in a Map or a Set. */
-type Step = string | number | undefined
+type PathStep = string | number | undefined
 
 const lookUpGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, name: string) => unknown
 
 /** Returns the parts of a state that are copied as they are, at the paths that they have in it. */
-export function copiedParts(behavior: BehaviorValue, state: unknown): unknown {
+export function statePartsCopiedAsIs(behavior: BehaviorValue, state: unknown): unknown {
   if (behavior.snapshot === undefined && behavior.restore === undefined) return state
   const inner = behavior[wraps]?.inner
   if (inner === undefined) return undefined
   const layers = state as Record<string, unknown>
-  return { [OWN]: layers[OWN], [INNER]: copiedParts(inner, layers[INNER]) }
+  return { [OWN]: layers[OWN], [INNER]: statePartsCopiedAsIs(inner, layers[INNER]) }
 }
 
 /** True if a plain object has no getter and no hidden property. */
-export function hasOnlyFields(object: object): boolean {
+export function hasOnlyDataFields(object: object): boolean {
   // These two lists take much less time than the one of `Reflect.ownKeys`.
   for (const key of Object.getOwnPropertyNames(object)) {
     const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key)!
@@ -42,12 +42,12 @@ export class StateSurvey {
   /** The second and later occurrences of objects in the state, each with its parent object. */
   readonly repeats: [object: object, holder: object][] = []
   /** Maps each object of the state to the parent object in which it was found first. */
-  readonly #holders = new Map<object, object | undefined>()
+  readonly #parentByObject = new Map<object, object | undefined>()
 
   /** Throws NotSendable for a hidden property, which no copy can keep. */
   constructor(behavior: BehaviorValue, state: unknown) {
-    const root = copiedParts(behavior, state)
-    const holders = this.#holders
+    const root = statePartsCopiedAsIs(behavior, state)
+    const holders = this.#parentByObject
     if (typeof root === 'object' && root !== null) holders.set(root, undefined)
     // A map visits what is added while it is iterated.
     for (const object of holders.keys()) {
@@ -85,25 +85,31 @@ export class StateSurvey {
 
   /** Returns the path to an object, such as `.items[3]`. With `holder`, it is the path to its last place in that. */
   pathOf(object: object, holder?: object): string {
-    const steps = holder ? [...this.#stepsTo(holder), stepsIn(holder, object).at(-1)] : this.#stepsTo(object)
+    const steps = holder
+      ? [...this.#pathStepsTo(holder), pathStepsFromParent(holder, object).at(-1)]
+      : this.#pathStepsTo(object)
     return steps.map(step => (typeof step === 'string' ? formatKey(step) : `[${step ?? '…'}]`)).join('')
   }
   /** Returns the names that lead to an object, or undefined if it lies in an array, a Map or a Set. */
   fieldPathOf(object: object): FieldPath | undefined {
-    const steps = this.#stepsTo(object)
+    const steps = this.#pathStepsTo(object)
     return steps.every(step => typeof step === 'string') ? steps : undefined
   }
-  #stepsTo(object: object): Step[] {
-    const steps: Step[] = []
-    for (let holder = this.#holders.get(object); holder !== undefined; holder = this.#holders.get(object)) {
-      steps.push(stepsIn(holder, object)[0])
+  #pathStepsTo(object: object): PathStep[] {
+    const steps: PathStep[] = []
+    for (
+      let holder = this.#parentByObject.get(object);
+      holder !== undefined;
+      holder = this.#parentByObject.get(object)
+    ) {
+      steps.push(pathStepsFromParent(holder, object)[0])
       object = holder
     }
     return steps.reverse()
   }
 }
 
-function stepsIn(holder: object, child: object): Step[] {
+function pathStepsFromParent(holder: object, child: object): PathStep[] {
   const names = Object.keys(holder).filter(name => Object.getOwnPropertyDescriptor(holder, name)!.value === child)
   return Array.isArray(holder) ? names.map(name => (/^\d+$/.test(name) ? Number(name) : name)) : names
 }

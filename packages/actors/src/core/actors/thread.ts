@@ -15,7 +15,7 @@ import type { ActorRef } from './ref.ts'
 import type { BehaviorThread } from '../behaviors/thread.ts'
 
 /** True if a cancelled handler will never start. `received`: it has replied with, or after, a value from a channel. */
-export type Withdrawal = boolean | 'received'
+export type AskCancelResult = boolean | 'received'
 
 export interface ActorThread extends BehaviorThread {
   /**
@@ -29,7 +29,7 @@ export interface ActorThread extends BehaviorThread {
   readonly shedder: { causeOfExpiry(): string | undefined }
   readonly cancellations: {
     /** Cancels an ask at its handler, if that is cancellable. */
-    withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): Withdrawal | Promise<Withdrawal>
+    withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): AskCancelResult | Promise<AskCancelResult>
     isDeclared(ask: Ask): boolean
     returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<boolean>
   }

@@ -35,11 +35,11 @@ export const FLUSH = '~flush'
 /** An argument of `FLUSH`, which asks the router to passivate the key's actor if it is idle. */
 export const PASSIVATE_IF_IDLE = 'idle'
 /** An argument of `FLUSH`, before an actor's id: that actor of the key ends (core/supervision/returned-messages.ts). */
-export const ACTOR_ENDS = 'ends'
+export const KEY_ACTOR_STOPPING = 'ends'
 /** Wraps a message that an ending actor returns to its shard. The arguments are the actor's id, the method and its own. */
-export const RETURNED = '~returned'
-/** The name under which a router parks a key's `RETURNED` messages, apart from its later ones. */
-export const returnedOf = (key: string): string => `${key}\0returned`
+export const RETURNED_MESSAGE_METHOD = '~returned'
+/** The name under which a router parks a key's `RETURNED_MESSAGE_METHOD` messages, apart from its later ones. */
+export const parkingKeyForReturned = (key: string): string => `${key}\0returned`
 
 const CALLER_PREFIX = '~as '
 /**

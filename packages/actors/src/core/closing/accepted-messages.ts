@@ -6,12 +6,12 @@
 // - A turn gets its grace period once: the time for which a step has waited for it counts.
 import type { Cell } from '../turns/cell.ts'
 import {
-  countTurns,
-  countWaiting,
-  hasUsersMessages,
+  countStartedTurns,
+  countWaitingMessages,
+  mustDrainBeforeStop,
   isBusy,
   isRouter,
-  OwedMessages,
+  MailboxDrain,
 } from '../turns/queues/owed-messages.ts'
 import { openTurns, type Turn } from '../turns/turn.ts'
 import { withTimeout } from '../timeout.ts'
@@ -59,11 +59,11 @@ export class AcceptedMessages {
     return `${inbound.arrivals} frames, ${directory.size} actors, ${turns} turns`
   }
 
-  /** Waits until the routers have passed on what they have now. Resolves with their `countTurns`. */
+  /** Waits until the routers have passed on what they have now. Resolves with their `countStartedTurns`. */
   async passOn(): Promise<number> {
     const routers = [...this.#core.directory].filter(isRouter)
     await this.#handle(routers)
-    return countTurns(routers)
+    return countStartedTurns(routers)
   }
   /**
    * Waits until the other actors have handled what they have now. Resolves with 0, unless some messages have gone
@@ -71,39 +71,39 @@ export class AcceptedMessages {
    */
   async handle(): Promise<number> {
     const cells = await this.#handle([...this.#core.directory].filter(cell => !isRouter(cell)))
-    for (const cell of cells) if (cell.extra!.owed!.hasOpenTell) this.#actorsHandlingTells.add(cell)
+    for (const cell of cells) if (cell.extra!.owed!.hasRunningTell) this.#actorsHandlingTells.add(cell)
     const areElsewhere = this.hasReturned || cells.some(({ status }) => status === 'moved')
     this.hasReturned = false
-    return areElsewhere ? 1 + countWaiting([...this.#core.directory].filter(hasUsersMessages)) : 0
+    return areElsewhere ? 1 + countWaitingMessages([...this.#core.directory].filter(mustDrainBeforeStop)) : 0
   }
   /** Waits for the tells from before the close that were still being handled when `handle` returned. */
   async finishTells(): Promise<void> {
-    await Promise.all(Array.from(this.#actorsHandlingTells, cell => OwedMessages.of(cell).tellsEnded()))
+    await Promise.all(Array.from(this.#actorsHandlingTells, cell => MailboxDrain.of(cell).waitForRunningTells()))
   }
   async #handle(cells: readonly Cell[]): Promise<Cell[]> {
     const busy = this.#busyActorsOf(cells)
     const handle = async (cell: Cell): Promise<void> => {
       this.#actorsWithBacklog.add(cell)
-      await OwedMessages.of(cell).handled()
+      await MailboxDrain.of(cell).handled()
       if (this.#core.phase.isStopping || this.#core.phase.isRetired || !this.#actorsWithBacklog.delete(cell)) return
       this.#core.closeStages.onOwedMessageTaken()
     }
     await Promise.all(busy.map(handle))
     return busy
   }
-  /** Waits until each actor has had nothing to do. Resolves with their `countTurns`. */
+  /** Waits until each actor has had nothing to do. Resolves with their `countStartedTurns`. */
   async settle(all: Iterable<Cell> = this.#core.directory): Promise<number> {
     const { phase, nodes } = this.#core
     // Until a leaving node retires, other nodes keep its pinned actors and proxies busy, so those are not awaited.
     const serves = phase.isLeaving && nodes.hosting.some(({ state }) => state === 'up')
-    const cells = [...all].filter(cell => hasUsersMessages(cell) && !(serves && roleOf(cell) !== 'actor'))
-    await Promise.all(this.#busyActorsOf(cells).map(cell => OwedMessages.of(cell).idle()))
-    return countTurns(cells)
+    const cells = [...all].filter(cell => mustDrainBeforeStop(cell) && !(serves && roleOf(cell) !== 'actor'))
+    await Promise.all(this.#busyActorsOf(cells).map(cell => MailboxDrain.of(cell).idle()))
+    return countStartedTurns(cells)
   }
   /** Like `settle`, but skips actors that only await a pipe, as that has not kept the process alive. */
   settleForExit(): Promise<number> {
     const hasOnlyPipes = (cell: Cell): boolean =>
-      Boolean(cell.extra?.pipes?.size) && countWaiting([cell]) + openTurns(cell).length === 0
+      Boolean(cell.extra?.pipes?.size) && countWaitingMessages([cell]) + openTurns(cell).length === 0
     return this.settle([...this.#core.directory].filter(cell => !hasOnlyPipes(cell)))
   }
   #busyActorsOf(cells: readonly Cell[]): Cell[] {

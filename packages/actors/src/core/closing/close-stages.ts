@@ -14,7 +14,7 @@ import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { resourcesOf } from '../resources.ts'
 import { AcceptedMessages } from './accepted-messages.ts'
 import { type Dropped, DroppedMessages } from './dropped-messages.ts'
-import { treeOf } from '../supervision/orderly-stop.ts'
+import { actorAndDescendants } from '../supervision/orderly-stop.ts'
 import { askGoroutineToEnd, cutGoroutine } from '../supervision/cuts.ts'
 import { emptyThread, type Round } from '../supervision/emptying.ts'
 import { HookMessages } from './hook-messages.ts'
@@ -371,15 +371,18 @@ export class CloseStages {
     this.#stoppedRanks.add(rank)
     const tops = new Set([...this.#hooked].filter(cell => !stopsLast(cell)).map(topOf))
     const chosen = [...tops].filter(top => rankOf(top) === rank)
-    const services = chosen.flatMap(treeOf).filter(cell => cell.extra?.run?.supervised && this.recalls.isOnCall(cell))
+    const services = chosen
+      .flatMap(actorAndDescendants)
+      .filter(cell => cell.extra?.run?.supervised && this.recalls.isOnCall(cell))
     if (services.length > 0) await this.#finishServices(services, graceMs)
     for (const top of chosen) {
-      for (const cell of treeOf(top)) if (cell.extra?.run !== undefined) requestStop(cell, false)
+      for (const cell of actorAndDescendants(top)) if (cell.extra?.run !== undefined) requestStop(cell, false)
       const ended = stopped(top, false).then(() => void this.#stopping.delete(top))
       this.#stopping.set(top, ended)
     }
     const cancel = this.#core.later(graceMs, () => {
-      for (const cell of chosen.flatMap(treeOf)) if (cell.status !== 'moved') beginStopping(cell, 'stopped', undefined)
+      for (const cell of chosen.flatMap(actorAndDescendants))
+        if (cell.status !== 'moved') beginStopping(cell, 'stopped', undefined)
     })
     this.accepted.endOverdueTurns(cell => this.#stopping.has(topOf(cell)))
     await Promise.all(chosen.flatMap(top => this.#stopping.get(top) ?? []))

@@ -13,7 +13,7 @@ import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
 import type { CloseRequest, Finished, JobLimits, Leftovers, MessageStep, Ranked } from './close-stages.ts'
 import { logDropped } from './dropped-messages.ts'
-import { CAUSED_MESSAGES_MS, STALL_TIMEOUT_MS } from '../supervision/orderly-stop.ts'
+import { FOLLOW_UP_MESSAGES_WAIT_MS, STALL_TIMEOUT_MS } from '../supervision/orderly-stop.ts'
 import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
 import type { ClosingThread } from './thread.ts'
 
@@ -179,10 +179,11 @@ export class Close {
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
     // A tell from before the close gets as much time as a job. Its last seconds overlap those for follow-up messages.
-    const tells = { isLate: () => platform.now() >= jobs.until - CAUSED_MESSAGES_MS, blockedMs }
-    const tellsEnded = hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
-    await Promise.all([this.finishJobs(jobs), tellsEnded, other])
-    const causedUntil = Math.min(until, platform.now() + CAUSED_MESSAGES_MS)
+    const tells = { isLate: () => platform.now() >= jobs.until - FOLLOW_UP_MESSAGES_WAIT_MS, blockedMs }
+    const waitForRunningTells =
+      hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
+    await Promise.all([this.finishJobs(jobs), waitForRunningTells, other])
+    const causedUntil = Math.min(until, platform.now() + FOLLOW_UP_MESSAGES_WAIT_MS)
     const caused = { isLate: () => platform.now() >= causedUntil, blockedMs }
     do if (!hasStalled) await this.#handleCausedMessages(caused)
     while ((await this.finishJobs(jobs)) && !caused.isLate())

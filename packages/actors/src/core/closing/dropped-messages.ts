@@ -7,7 +7,7 @@ import type { Address } from '../actors/address.ts'
 import { displayBehavior } from '../actors/display-names.ts'
 import { ASKED, METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import type { Cell } from '../turns/cell.ts'
-import { hasUsersMessages, isRouter } from '../turns/queues/owed-messages.ts'
+import { mustDrainBeforeStop, isRouter } from '../turns/queues/owed-messages.ts'
 import { openTurns } from '../turns/turn.ts'
 import { managesOwnWork } from '../turns/work/under-way.ts'
 import { traitsOf } from '../behaviors/traits.ts'
@@ -40,8 +40,8 @@ export class DroppedMessages {
   onStopping(cell: Cell): void {
     const { extra, address } = cell
     extra?.owed?.onStopping()
-    if (!this.#isCounted(cell) || !hasUsersMessages(cell) || isRouter(cell) || managesOwnWork(cell)) return
-    if (this.#isClosing && extra?.owed?.hasOpenTell) this.hasCutTell = true
+    if (!this.#isCounted(cell) || !mustDrainBeforeStop(cell) || isRouter(cell) || managesOwnWork(cell)) return
+    if (this.#isClosing && extra?.owed?.hasRunningTell) this.hasCutTell = true
     for (const { method } of extra?.pipes?.values() ?? []) this.#add('pending pipe', nameOf(address, method))
     for (const { head, method, after } of openTurns(cell))
       if ((head & ASKED) === 0 && after === undefined) this.#add('running turn', nameOf(address, method.name))

@@ -23,7 +23,7 @@ import {
 import { FLAT } from '../frames/frame.ts'
 import type { VaultRecord } from '../platform.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
-import { adoptState } from '../turns/state-copy.ts'
+import { restoreStateFromCopy } from '../turns/state-copy.ts'
 import type { FailoverThread } from './thread.ts'
 
 /**
@@ -107,7 +107,7 @@ function restore(cell: Cell, bytes: Uint8Array, protocol: Protocol): void {
   const [, lives, encoding, length] = headOf(bytes)
   const end = HEAD_BYTES + length
   const plain = encoding === FLAT ? codec.readFlat(bytes, HEAD_BYTES) : codec.decode(bytes, HEAD_BYTES, end, cell)
-  adoptState(cell, protocol, plain)
+  restoreStateFromCopy(cell, protocol, plain)
   cell.ensureExtra().endedIncarnations = lives
   if (end === bytes.length) return
   const { timersMade, restarts, ...things } = codec.decode(bytes, end, bytes.length, cell) as StateExtras

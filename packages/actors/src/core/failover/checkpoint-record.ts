@@ -11,13 +11,13 @@
 // - Writing a record does not transfer the channel ends in it, since the record may never be read.
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
-import { hasOnlyFields } from '../actors/state-survey.ts'
+import { hasOnlyDataFields } from '../actors/state-survey.ts'
 import { packState, type RefuseMove, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
 import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
 import { FLAT, PACKED } from '../frames/frame.ts'
-import { type Borrowed, type Pins, SHARES } from '../platform.ts'
+import { type BorrowedEncoding, type Pins, SHARES } from '../platform.ts'
 import type { LiveRoute } from '../moving/live-route.ts'
 import type { FailoverThread } from './thread.ts'
 import { free, release } from '../buffers.ts'
@@ -132,8 +132,8 @@ export class RecordWriter {
     const { extra, state, loaded, core } = cell
     const isObject = typeof state === 'object' && state !== null && loaded!.behavior.snapshot === undefined
     const flatEnd = isObject ? core.platform.codec.writeFlat(state, this.bytes, HEAD_BYTES) : -1
-    const isFlat = flatEnd >= 0 && hasOnlyFields(state as object)
-    const end = isFlat ? flatEnd : this.#copy(HEAD_BYTES, packState(cell, refuse, borrowState))
+    const isFlat = flatEnd >= 0 && hasOnlyDataFields(state as object)
+    const end = isFlat ? flatEnd : this.#copy(HEAD_BYTES, packState(cell, refuse, encodeStateBorrowed))
     this.#repack(cell, packing)
     this.#writeHeader(epochOf(cell), extra!.endedIncarnations, isFlat ? FLAT : PACKED, end - HEAD_BYTES)
     const { runtimeState } = packing
@@ -179,7 +179,7 @@ export class RecordWriter {
   #writeValue(at: number, value: unknown, shares = false): number {
     return this.#copy(at, this.#core.platform.codec.borrow(value, shares))
   }
-  #copy(at: number, { bytes, start, end }: Borrowed): number {
+  #copy(at: number, { bytes, start, end }: BorrowedEncoding): number {
     const length = end - start
     if (bytes[start] === SHARES) this.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
     this.#reserve(at + length)
@@ -201,7 +201,8 @@ export class RecordWriter {
   }
 }
 
-const borrowState = (plain: unknown, { core }: Cell): Borrowed => core.platform.codec.borrow(plain, true)
+const encodeStateBorrowed = (plain: unknown, { core }: Cell): BorrowedEncoding =>
+  core.platform.codec.borrow(plain, true)
 
 /** The actor's epoch, which grows with each move. */
 function epochOf({ address, extra }: Cell): number {

@@ -20,7 +20,7 @@ import { type PendingMove, RecordWriter } from './checkpoint-record.ts'
 import { CheckpointFailed, type TroupeError } from '../errors.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import type { FailoverThread } from './thread.ts'
-import { noteState } from '../supervision/state-at-risk.ts'
+import { updateStateLossRisk } from '../supervision/state-at-risk.ts'
 import { identify } from '../actors/keys.ts'
 
 export class Checkpoints {
@@ -284,7 +284,7 @@ export class Checkpoints {
   #onVaultFull(cell: Cell): void {
     this.gone(cell)
     const { platform, limits, directory } = this.#core
-    if (directory.at(cell.address) === cell) noteState(cell, true)
+    if (directory.at(cell.address) === cell) updateStateLossRisk(cell, true)
     this.#core.emit('vaultFull', { ...identify(cell.address), thread: platform.thread, bytes: limits.vault })
   }
 }

@@ -7,7 +7,7 @@ import { SHARES } from '../platform.ts'
 import { bodyAt } from './body.ts'
 import { type HeldFrame, wordsOf } from './frame.ts'
 
-const MAX_FRONT_FRAMES = 256
+const MAX_UNPACKED_FRAMES = 256
 /** The heap overhead of a frame that is kept as an object of its own. */
 const FRAME_HEAP_BYTES = 200
 
@@ -16,7 +16,7 @@ export class FrameQueue {
   /** The total length of the frames. */
   bytes = 0
   readonly #budget: MessageBudget | undefined
-  #rest: PackedQueue<HeldFrame> | undefined = undefined
+  #packedFrames: PackedQueue<HeldFrame> | undefined = undefined
 
   /** With a budget, the queue must be emptied before it is dropped. */
   constructor(budget?: MessageBudget, front: HeldFrame[] = []) {
@@ -25,20 +25,20 @@ export class FrameQueue {
   }
 
   get count(): number {
-    return this.front.length + (this.#rest?.count ?? 0)
+    return this.front.length + (this.#packedFrames?.count ?? 0)
   }
   push(frame: HeldFrame): void {
     this.bytes += frame.length
-    if (this.front.length < MAX_FRONT_FRAMES) return this.#pushFront(frame)
-    this.#rest ??= new PackedQueue(this.#budget)
+    if (this.front.length < MAX_UNPACKED_FRAMES) return this.#pushUnpacked(frame)
+    this.#packedFrames ??= new PackedQueue(this.#budget)
     // Only the frame's own object keeps the `shared` buffers alive that it refers to.
-    if (frame[bodyAt(wordsOf(frame)).body] === SHARES) this.#rest.push(undefined, frame)
-    else this.#rest.push({ bytes: frame, start: 0, end: frame.length }, undefined)
+    if (frame[bodyAt(wordsOf(frame)).body] === SHARES) this.#packedFrames.push(undefined, frame)
+    else this.#packedFrames.push({ bytes: frame, start: 0, end: frame.length }, undefined)
   }
-  #pushFront(frame: HeldFrame): void {
+  #pushUnpacked(frame: HeldFrame): void {
     this.front.push(frame)
-    this.#budget?.addHeap(FRAME_HEAP_BYTES)
-    this.#budget?.addPacked(frame.length)
+    this.#budget?.addHeapBytes(FRAME_HEAP_BYTES)
+    this.#budget?.addPackedBytes(frame.length)
   }
 
   /** Removes and returns the oldest frames, but no more than `front` has. */
@@ -46,9 +46,10 @@ export class FrameQueue {
     const frames = this.front.splice(0, count)
     const length = frames.reduce((sum, frame) => sum + frame.length, 0)
     this.bytes -= length
-    this.#budget?.addHeap(-FRAME_HEAP_BYTES * frames.length)
-    this.#budget?.addPacked(-length)
-    while (this.#rest?.count && this.front.length < MAX_FRONT_FRAMES) this.#pushFront(frameOf(this.#rest.shift()))
+    this.#budget?.addHeapBytes(-FRAME_HEAP_BYTES * frames.length)
+    this.#budget?.addPackedBytes(-length)
+    while (this.#packedFrames?.count && this.front.length < MAX_UNPACKED_FRAMES)
+      this.#pushUnpacked(frameOf(this.#packedFrames.shift()))
     return frames
   }
   /** Removes and yields the oldest `count` frames, or else all, including those that are added meanwhile. */
@@ -61,7 +62,7 @@ export class FrameQueue {
   }
   *values(): Generator<HeldFrame> {
     yield* this.front
-    for (const record of this.#rest ?? []) yield frameOf(record)
+    for (const record of this.#packedFrames ?? []) yield frameOf(record)
   }
 }
 

@@ -7,7 +7,7 @@
 // - The mailbox is an ordinary channel. The caller's thread creates it, and closes it when the goroutine has ended.
 import type { Address } from '../actors/address.ts'
 import { fromRefusal } from '../values/declared-refusals.ts'
-import { noteUnnamedGoroutine } from '../supervision/started-goroutines.ts'
+import { recordUnnamedGoroutine } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel, collectChannels } from '../channels/ends.ts'
 import type { GivenChannels } from '../channels/failed-senders.ts'
@@ -186,7 +186,7 @@ export function go(
   const { outcome } = started
   const task = new Task(core, started, cell, outcome, mailbox)
   cell?.extra?.transactions?.ownTurn()?.started(started.address, task)
-  if (cell !== undefined && anchor === undefined) noteUnnamedGoroutine(cell, started.address, args, outcome)
+  if (cell !== undefined && anchor === undefined) recordUnnamedGoroutine(cell, started.address, args, outcome)
   return { task, ended: outcome, given }
 }
 

@@ -9,8 +9,8 @@ import { type BehaviorValue, type Handler, persistence, plainOf } from '../behav
 import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Context } from '../context/context.ts'
-import { unshareState } from '../turns/first-states.ts'
-import { newStateOf } from '../turns/state-copy.ts'
+import { unshareInitialState } from '../turns/first-states.ts'
+import { initialStateFactoryOf } from '../turns/state-copy.ts'
 import { scopeOwner } from '../turns/scope-owner.ts'
 import type { Cell } from '../turns/cell.ts'
 import { fieldsOf, formatPath, missingFields } from '../values/fields.ts'
@@ -59,14 +59,14 @@ export class StateChecks {
   compareFields(cell: Cell): void {
     const { behavior, protocol } = cell.loaded!
     // `upgrade` and `restore` may spread a constant, as `state()` may.
-    if (behavior.upgrade !== undefined || behavior.restore !== undefined) unshareState(cell)
+    if (behavior.upgrade !== undefined || behavior.restore !== undefined) unshareInitialState(cell)
     // With `restore`, the behavior builds its state itself, and `state()` may open something.
     if (behavior.restore !== undefined || this.#compared.has(behavior.name)) return
     this.#compared.add(behavior.name)
     if (traitsOf(protocol)?.internal === true) return
     let fresh: unknown
     try {
-      fresh = newStateOf(cell)()
+      fresh = initialStateFactoryOf(cell)()
     } catch {
       return // The init may be one for older code.
     }

@@ -17,27 +17,33 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import { isEssential, traitsOf } from '../behaviors/traits.ts'
 import { type ActorId, MailboxFull, OVERLOAD, type TroupeError } from '../errors.ts'
 import { inMessage } from '../actors/display-names.ts'
-import { FEEDS_BACKLOG, HAS_BACKLOG, IS_TIGHT, NO_BACKLOG, TIGHT_SHARE } from '../message-budget.ts'
+import {
+  FEEDS_BACKLOG,
+  HAS_BACKLOG,
+  NEARLY_FULL_FLAG_INDEX,
+  NO_BACKLOG,
+  BACKPRESSURE_BUDGET_SHARE,
+} from '../message-budget.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { MessagingThread } from './thread.ts'
 
 /** How often a thread checks whether a receiver's backlog has cleared. */
-const CHECK_INTERVAL_MS = 20
+const BACKLOG_CHECK_INTERVAL_MS = 20
 /** `ready()` waits while this share of the budget is used, so that the tells that follow it have room. */
-const READY_SHARE = 0.95
+const READY_WAITS_AT_BUDGET_SHARE = 0.95
 /** The extra share of the memory budget that handlers may use beyond each limit. */
-const HANDLER_RESERVE = 0.1
-const ADVICE =
+const HANDLER_RESERVE_SHARE = 0.1
+const MAILBOX_FULL_ADVICE =
   'too many messages wait in this process, so this one was not sent. ' +
   'In a loop, write: if (i % 1000 === 0) await ref.ready(). For more room, set messageMemory in createSystem'
 
-const isHandler = (sender: LiveActor | undefined): sender is Cell =>
+const isSentByHandler = (sender: LiveActor | undefined): sender is Cell =>
   sender !== undefined && (sender as Cell).extra?.run === undefined
 const isRouted = ({ protocol }: Address, method: string): boolean => protocol.routesKeys && method === ROUTE
-const keyIn = (to: Address, method: string, argument: unknown): string | undefined =>
+const routedKeyOf = (to: Address, method: string, argument: unknown): string | undefined =>
   isRouted(to, method) ? (argument as [key: string])[0] : undefined
 /** Identifies an actor, or a key that it routes, on all threads of a process. */
-const markId = ({ home, birth, serial }: Address, key?: string): number =>
+const backlogMarkIdOf = ({ home, birth, serial }: Address, key?: string): number =>
   new ValueHasher(undefined).hash([home, birth, serial, key])
 
 /** False for Troupe's own handlers, and for those that keep or end a lease. */
@@ -45,7 +51,7 @@ const isRefusable = (protocol: Protocol, handler: string): boolean =>
   !handler.startsWith('~') && !traitsOf(protocol)?.expendable?.includes(handler) && !isEssential(protocol, handler)
 
 /** The bytes for one actor or key that have joined a long queue to its thread, since the budget became tight. */
-interface Queued {
+interface QueuedBytesForReceiver {
   readonly to: Address
   bytes: number
 }
@@ -56,9 +62,9 @@ export class Backpressure {
    * The actors that this thread has marked as backlogged, by id, each with the function that gives its pressure now.
    */
   readonly #backlogMarks = new Map<number, () => number>()
-  readonly #queued = new Map<number, Queued>()
+  readonly #queuedBytesByReceiver = new Map<number, QueuedBytesForReceiver>()
   /** The byte count that the latest message is charged to, and the size of its queue before that message. */
-  #last: { readonly queued: Queued; readonly before: number } | undefined
+  #lastChargedSend: { readonly queued: QueuedBytesForReceiver; readonly before: number } | undefined
 
   constructor(core: MessagingThread) {
     this.#core = core
@@ -68,57 +74,70 @@ export class Backpressure {
   refusalOf(to: Address, owner: LiveActor | undefined, method: number, argument: unknown): TroupeError | undefined {
     const { platform, failures, groups } = this.#core
     const name = platform.methods.text(method)
-    const key = keyIn(to, name, argument)
+    const key = routedKeyOf(to, name, argument)
     this.#chargePreviousSend(to, key)
-    if (isHandler(owner)) this.#mark(markId(owner.address), () => Math.min(FEEDS_BACKLOG, this.#pressureOf(to, key)))
-    if (!this.#isFull(to, key, owner)) return undefined
-    const handler = this.#userHandlerOf(to, owner, name, argument)
+    if (isSentByHandler(owner))
+      this.#publishBacklogMark(backlogMarkIdOf(owner.address), () => Math.min(FEEDS_BACKLOG, this.#pressureOf(to, key)))
+    if (!this.#mustRefuseMessage(to, key, owner)) return undefined
+    const handler = this.#refusableHandlerOf(to, owner, name, argument)
     if (handler === undefined) return undefined
     const group = isRouted(to, name) ? groups.groupOf(to) : undefined
     const actor = (group?.name ?? to.id) as ActorId
     const about = { actor, method: handler, ran: 'no' as const, cause: OVERLOAD }
-    return failures.makeThrottled(() => new MailboxFull(`${inMessage(actor, handler)}: ${ADVICE}`, about))
+    return failures.makeThrottled(() => new MailboxFull(`${inMessage(actor, handler)}: ${MAILBOX_FULL_ADVICE}`, about))
   }
   /** Resolves when messages for the actor are no longer refused. */
   async untilRoom(to: Address, owner: LiveActor | undefined, key: string | undefined): Promise<void> {
     const core = this.#core
-    while (this.#isFull(core.routes.of(to), key, owner, READY_SHARE) && !core.phase.isStoppingAll)
-      await new Promise<void>(done => core.later(CHECK_INTERVAL_MS, done))
+    while (
+      this.#mustRefuseMessage(core.routes.of(to), key, owner, READY_WAITS_AT_BUDGET_SHARE) &&
+      !core.phase.isStoppingAll
+    )
+      await new Promise<void>(done => core.later(BACKLOG_CHECK_INTERVAL_MS, done))
   }
-  #isFull(to: Address, key: string | undefined, sender: LiveActor | undefined, maxShare = 1): boolean {
-    const [reserve, refusedAt] = isHandler(sender) ? [HANDLER_RESERVE, HAS_BACKLOG] : [0, FEEDS_BACKLOG]
-    const share = this.#core.platform.budget.measure() - reserve
+  #mustRefuseMessage(to: Address, key: string | undefined, sender: LiveActor | undefined, maxShare = 1): boolean {
+    const [reserve, refusedAt] = isSentByHandler(sender) ? [HANDLER_RESERVE_SHARE, HAS_BACKLOG] : [0, FEEDS_BACKLOG]
+    const share = this.#core.platform.budget.updateUsedShare() - reserve
     // The actors of a blocked thread must not use up the room of all others.
-    if (share >= maxShare || (share >= READY_SHARE && this.#bytesAhead(to) > this.#core.limits.paced.bytes)) return true
-    return share >= TIGHT_SHARE && this.#pressureOf(to, key) >= refusedAt
+    if (
+      share >= maxShare ||
+      (share >= READY_WAITS_AT_BUDGET_SHARE && this.#bytesQueuedFor(to) > this.#core.limits.paced.bytes)
+    )
+      return true
+    return share >= BACKPRESSURE_BUDGET_SHARE && this.#pressureOf(to, key) >= refusedAt
   }
   /** An actor has a backlog if many messages wait in its mailbox, or on this thread for their way to it. */
   #pressureOf(to: Address, key: string | undefined): number {
     const { platform, limits } = this.#core
-    const id = markId(to, key)
-    const waiting = Math.min(this.#queued.get(id)?.bytes ?? 0, this.#bytesAhead(to))
+    const id = backlogMarkIdOf(to, key)
+    const waiting = Math.min(this.#queuedBytesByReceiver.get(id)?.bytes ?? 0, this.#bytesQueuedFor(to))
     if (waiting > limits.paced.bytes / 2) return HAS_BACKLOG
     return Math.max(platform.budget.pressureOf(id), key === undefined ? NO_BACKLOG : this.#pressureOf(to, undefined))
   }
   /** The bytes that are queued on this thread for an actor, or for other actors of its thread. */
-  #bytesAhead(to: Address): number {
+  #bytesQueuedFor(to: Address): number {
     const { platform, routes } = this.#core
     return to.cell !== undefined ? 0 : (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
   }
   /** Charges the previous message by the growth of its queue, as a message's size is known only once it is sent. */
   #chargePreviousSend(to: Address, key: string | undefined): void {
-    const last = this.#last
-    if (last !== undefined) last.queued.bytes += Math.max(0, this.#bytesAhead(last.queued.to) - last.before)
-    this.#last = undefined
-    const before = this.#bytesAhead(to)
+    const last = this.#lastChargedSend
+    if (last !== undefined) last.queued.bytes += Math.max(0, this.#bytesQueuedFor(last.queued.to) - last.before)
+    this.#lastChargedSend = undefined
+    const before = this.#bytesQueuedFor(to)
     if (before <= this.#core.limits.paced.bytes) return
-    this.#checkLater()
-    const id = markId(to, key)
-    if (!this.#queued.has(id)) this.#queued.set(id, { to, bytes: 0 })
-    this.#last = { queued: this.#queued.get(id)!, before }
+    this.#scheduleBacklogCheck()
+    const id = backlogMarkIdOf(to, key)
+    if (!this.#queuedBytesByReceiver.has(id)) this.#queuedBytesByReceiver.set(id, { to, bytes: 0 })
+    this.#lastChargedSend = { queued: this.#queuedBytesByReceiver.get(id)!, before }
   }
   /** Returns the handler that a message calls, or undefined if the message must not be refused. */
-  #userHandlerOf(to: Address, owner: LiveActor | undefined, method: string, argument: unknown): string | undefined {
+  #refusableHandlerOf(
+    to: Address,
+    owner: LiveActor | undefined,
+    method: string,
+    argument: unknown,
+  ): string | undefined {
     // All replicas of a replicated actor must run its turn alike.
     if (owner?.extra?.recorded !== undefined || (owner && traitsOf(owner.address.protocol)?.internal)) return undefined
     const { protocol } = to
@@ -133,43 +152,47 @@ export class Backpressure {
   }
 
   /** Called while the budget is tight, for an actor whose mailbox is beyond its paced limits. */
-  noteBacklog(cell: Cell): void {
-    this.#mark(markId(cell.address), () => (cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG))
+  markBacklogged(cell: Cell): void {
+    this.#publishBacklogMark(backlogMarkIdOf(cell.address), () => (cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG))
   }
   /** Called while the budget is tight, for each message that a router forwards. */
-  noteForward({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
-    const key = keyIn(to, this.#core.platform.methods.text(method), argument)
+  propagateBackpressure({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
+    const key = routedKeyOf(to, this.#core.platform.methods.text(method), argument)
     this.#chargePreviousSend(to, key)
-    this.#mark(markId(address, turn && keyIn(address, turn.method.name, turn.argument)), () =>
-      this.#pressureOf(to, key),
+    this.#publishBacklogMark(
+      backlogMarkIdOf(address, turn && routedKeyOf(address, turn.method.name, turn.argument)),
+      () => this.#pressureOf(to, key),
     )
   }
   /** Publishes an actor's backpressure to all threads, unless an equal or higher level is published already. */
-  #mark(actor: number, pressureNow: () => number): void {
+  #publishBacklogMark(actor: number, pressureNow: () => number): void {
     const { budget } = this.#core.platform
     const pressure = pressureNow()
     if (pressure <= (this.#backlogMarks.get(actor)?.() ?? NO_BACKLOG)) return
-    this.#checkLater()
+    this.#scheduleBacklogCheck()
     this.#backlogMarks.set(actor, pressureNow)
     budget.mark(actor, pressure)
-    budget.publishMarkCount(this.#backlogMarks.size)
+    budget.publishBacklogMarkCount(this.#backlogMarks.size)
   }
   /** Schedules the next check of the backlogs. Call it before adding an entry, as it skips that if there are any. */
-  #checkLater(): void {
-    if (this.#backlogMarks.size + this.#queued.size === 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
+  #scheduleBacklogCheck(): void {
+    if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size === 0)
+      this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())
   }
-  #check(): void {
+  #checkBacklogs(): void {
     const { budget } = this.#core.platform
-    for (const [id, { to }] of this.#queued)
-      if (budget.words[IS_TIGHT] === 0 || this.#bytesAhead(to) <= this.#core.limits.paced.bytes) this.#queued.delete(id)
+    for (const [id, { to }] of this.#queuedBytesByReceiver)
+      if (budget.words[NEARLY_FULL_FLAG_INDEX] === 0 || this.#bytesQueuedFor(to) <= this.#core.limits.paced.bytes)
+        this.#queuedBytesByReceiver.delete(id)
     for (const [actor, pressureNow] of this.#backlogMarks) {
-      if (budget.words[IS_TIGHT] !== 0 && pressureNow() !== NO_BACKLOG) continue
+      if (budget.words[NEARLY_FULL_FLAG_INDEX] !== 0 && pressureNow() !== NO_BACKLOG) continue
       this.#backlogMarks.delete(actor)
       budget.mark(actor, NO_BACKLOG)
     }
     // A mark may have been cleared for another actor that shares it.
     for (const [actor, pressureNow] of this.#backlogMarks) budget.mark(actor, pressureNow())
-    budget.publishMarkCount(this.#backlogMarks.size)
-    if (this.#backlogMarks.size + this.#queued.size > 0) this.#core.later(CHECK_INTERVAL_MS, () => this.#check())
+    budget.publishBacklogMarkCount(this.#backlogMarks.size)
+    if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size > 0)
+      this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())
   }
 }

@@ -60,7 +60,7 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
     super.answered(ticket, kind, location, epoch)
   }
   /** Holds frames ahead of the others. */
-  holdFirst(first: readonly HeldFrame[]): void {
+  holdAtFront(first: readonly HeldFrame[]): void {
     const { frames } = this
     const { count } = frames
     for (const frame of first) frames.push(frame)

@@ -30,7 +30,7 @@ import { type Packed, SHARES } from '../platform.ts'
 import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
 import { UpgradeRefused } from '../behaviors/registry.ts'
 import { takeDormant, whilePacking } from '../turns/work/kept-work.ts'
-import { adoptState } from '../turns/state-copy.ts'
+import { restoreStateFromCopy } from '../turns/state-copy.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 import { restoreStandingWork, type StandingWorkData } from '../supervision/standing-work.ts'
 import { BARE_KEY_ITEMS } from '../frames/move-frame.ts'
@@ -158,7 +158,7 @@ const byId = (refs: ActorRef[]): Map<ActorId, Address> => new Map(refs.map(({ id
  */
 function restoreState(cell: Cell, sourceProtocol: Protocol, plain: unknown): void {
   try {
-    adoptState(cell, sourceProtocol, plain)
+    restoreStateFromCopy(cell, sourceProtocol, plain)
   } catch (error) {
     if (!(error instanceof UpgradeRefused)) throw error
     throw moveFailure(cell.address, 'upgrade', error.message, error.cause)

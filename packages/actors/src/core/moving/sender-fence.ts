@@ -216,14 +216,14 @@ export class SenderFence<Target, Held, Queue extends { push(frame: Held): unknow
     return ticket === undefined || this.held.has(ticket)
   }
   hold(target: Target, frame: Held): void {
-    this.#heldFor(target).held.push(frame)
+    this.#heldFramesFor(target).held.push(frame)
   }
   /**
    * Calls `run` after all of a moved actor's frames to `target` that are held, or in transit from its old thread.
    * Requires `holds(target)`.
    */
   after(target: Target, run: () => void): void {
-    this.#heldFor(target).after.push(run)
+    this.#heldFramesFor(target).after.push(run)
   }
   get isHolding(): boolean {
     return this.held.size > 0
@@ -233,7 +233,7 @@ export class SenderFence<Target, Held, Queue extends { push(frame: Held): unknow
     let left = this.held.size
     for (const { after } of this.held.values()) after.push(() => void (--left === 0 && run()))
   }
-  #heldFor(target: Target): { held: Queue; after: (() => void)[] } {
+  #heldFramesFor(target: Target): { held: Queue; after: (() => void)[] } {
     const key = this.#keyOf(target)
     let ticket = this.tickets.get(key)
     if (ticket === undefined) {

@@ -1,7 +1,7 @@
 // Who runs, who waits, and who is turned away. The pool here is one that ends a run when the test says so.
 import { describe, expect, test } from 'vitest'
 import { MailboxFull } from '../errors.ts'
-import { type Job, type JobOutcome, MAX_UNDELIVERED } from './job.ts'
+import { type Job, type JobOutcome, MAX_UNDELIVERED_PROGRESS_VALUES } from './job.ts'
 import { defaultLimits } from '../platform.ts'
 import { type JobClient, RunQueue, type Submission } from './queue.ts'
 
@@ -50,7 +50,7 @@ test('a run that waits for its progress listener lends its thread to a run witho
   const client = { resolve() {}, reject() {}, progress: () => new Promise(() => {}) }
   const [first] = ['a', 'b', 'c'].map(name => queue.add({ ...job(name), hasListeners: true }, client))
   void run('plain')
-  for (let value = 0; value < MAX_UNDELIVERED; value++) void first!.progress(0, outcome)
+  for (let value = 0; value < MAX_UNDELIVERED_PROGRESS_VALUES; value++) void first!.progress(0, outcome)
   expect(await settled()).toEqual(['a', 'plain'])
   end('plain')
   expect(await settled()).toEqual(['a'])

@@ -9,7 +9,7 @@ import { inMessage } from '../actors/display-names.ts'
 import { ShapedState } from '../actors/state-shape.ts'
 import { type TroupeError, TurnExpired } from '../errors.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
-import { adoptState, shapeOfState } from '../turns/state-copy.ts'
+import { restoreStateFromCopy, shapeOfState } from '../turns/state-copy.ts'
 import { setStatus } from '../turns/status.ts'
 import type { Turn } from '../turns/turn.ts'
 import { endContext, hook, revoke } from '../turns/turns.ts'
@@ -28,7 +28,7 @@ export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, tu
   // Troupe's internal actors restart after a timeout, and never resume.
   if (action === 'resume' && cell.status === 'running' && !managesOwnWork(cell)) {
     if (cell.extra?.transactions === undefined) return resumeWithStateCopy(cell, error, method.name)
-    cell.extra.transactions.keepWork() // a persistent actor loads its state again
+    cell.extra.transactions.saveWorkForNextActivation() // a persistent actor loads its state again
   }
   decide(cell, error, method.name, true, action)
 }
@@ -46,7 +46,7 @@ function resumeWithStateCopy(cell: Cell, error: TroupeError, method: string): vo
   setStatus(cell, 'leaving')
   const resume = (thrown?: unknown): void => {
     if (thrown !== undefined) reportFault(cell, thrown, 'stopping', 'resume')
-    if (!tryCopyState(cell)) return restartAfterHook(cell, error, method)
+    if (!tryCopyState(cell)) return restartAfterStoppingHook(cell, error, method)
     endContext(cell)
     reportFault(cell, error, method, 'resume')
     if (cell.status === 'leaving') arrive(cell, true) // a listener may have closed the system
@@ -63,13 +63,13 @@ function tryCopyState(cell: Cell): boolean {
       const plain = snapshot ? snapshot(state) : state
       return core.copyFor(shape ? new ShapedState(plain, shape) : plain, cell)
     })
-    adoptState(cell, loaded!.protocol, copy)
+    restoreStateFromCopy(cell, loaded!.protocol, copy)
     return true
   } catch {
     return false
   }
 }
-function restartAfterHook(cell: Cell, error: TroupeError, method: string): void {
+function restartAfterStoppingHook(cell: Cell, error: TroupeError, method: string): void {
   // An actor without a state runs no `stopping` hook.
   cell.ensureExtra().previousState = cell.state
   cell.state = NO_STATE

@@ -16,7 +16,7 @@ import { UserTimer } from '../turns/self-calls.ts'
 import type { Turn } from '../turns/turn.ts'
 import { threadOf } from './thread.ts'
 import { hasWorkUnderWay } from '../turns/work/under-way.ts'
-import { awaitsTimer, hasRequestedWork, warnOfDropped } from './standing-work.ts'
+import { awaitsTimer, hasTimerOrSubscriptionFromMessage, warnOfDropped } from './standing-work.ts'
 import { isStartedGoroutine, startedGoroutines } from './started-goroutines.ts'
 
 export const WAS_IDLE = 'it was idle'
@@ -31,7 +31,7 @@ export function hasWork(cell: Cell, asking?: Turn): boolean {
     childrenWork ||
     hasCalledItself ||
     hasOwnWork(cell, asking) ||
-    hasRequestedWork(cell) ||
+    hasTimerOrSubscriptionFromMessage(cell) ||
     hasWorkUnderWay(cell) ||
     cell.extra?.supervisor?.hasWork === true ||
     Boolean(cell.extra?.pipes?.size)

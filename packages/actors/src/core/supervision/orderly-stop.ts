@@ -6,7 +6,7 @@
 //   last results, and can answer them.
 // - A tree that has nothing to do stops in the same step.
 import type { Cell } from '../turns/cell.ts'
-import { countTurns, isBusy, OwedMessages } from '../turns/queues/owed-messages.ts'
+import { countStartedTurns, isBusy, MailboxDrain } from '../turns/queues/owed-messages.ts'
 import { openTurns } from '../turns/turn.ts'
 import { withTimeout } from '../timeout.ts'
 import { threadOf } from './thread.ts'
@@ -14,13 +14,13 @@ import { threadOf } from './thread.ts'
 /** Without a deadline, how long a stop or close waits without progress, for workflow steps, and for the store. */
 export const STALL_TIMEOUT_MS = 10_000
 /** How long a stop waits for messages that earlier messages have caused, as actors may tell each other for ever. */
-export const CAUSED_MESSAGES_MS = 5_000
+export const FOLLOW_UP_MESSAGES_WAIT_MS = 5_000
 
 /** What a stop waits for at each actor of a tree: until its present messages are handled, or until it is idle. */
 export type TreeWait = 'handled' | 'idle'
 
 /** Lists an actor and its local descendants, parents first. It is iterative, as a tree may be deeper than the stack. */
-export function treeOf(top: Cell): Cell[] {
+export function actorAndDescendants(top: Cell): Cell[] {
   const tree: Cell[] = []
   for (const left = [top]; left.length > 0;) {
     const cell = left.pop()!
@@ -31,10 +31,10 @@ export function treeOf(top: Cell): Cell[] {
 }
 
 /** True unless the actor and all its descendants are known to have nothing to do. */
-export function needsDrain(top: Cell): boolean {
+export function hasTreeWorkToDrain(top: Cell): boolean {
   const mayHaveWork = (cell: Cell): boolean => isBusy(cell) || Boolean(cell.extra?.remoteChildren?.size)
   if (top.extra?.run !== undefined) return false
-  return top.extra?.firstChild === undefined ? mayHaveWork(top) : treeOf(top).some(mayHaveWork)
+  return top.extra?.firstChild === undefined ? mayHaveWork(top) : actorAndDescendants(top).some(mayHaveWork)
 }
 
 /** Resolves when the tree has handled its messages, and those that these cause. */
@@ -45,19 +45,19 @@ export async function drainTree(top: Cell): Promise<void> {
     // A message may reach an actor that was idle, so the tree is drained only after a pass without any turn.
     for (let before = -1; turns !== before && !isLate; turns = await passOver(top, 'idle')) before = turns
   }
-  await withTimeout(top.core, CAUSED_MESSAGES_MS, settle())
+  await withTimeout(top.core, FOLLOW_UP_MESSAGES_WAIT_MS, settle())
   isLate = true
 }
 
-/** Waits for each actor of a tree, level by level. Resolves with their `countTurns`. */
+/** Waits for each actor of a tree, level by level. Resolves with their `countStartedTurns`. */
 export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
   const { calls } = threadOf(top)
   const away: Promise<number>[] = []
   let turns = 0
   for (let level = [top]; level.length > 0; level = level.flatMap(({ extra }) => extra!.children())) {
-    const owed = level.map(cell => [cell, OwedMessages.of(cell)] as const).filter(([cell]) => isBusy(cell))
+    const owed = level.map(cell => [cell, MailboxDrain.of(cell)] as const).filter(([cell]) => isBusy(cell))
     await Promise.all(owed.map(([cell, one]) => (wait === 'idle' ? one.idle() : waitUntilHandledOrStalled(cell, one))))
-    turns += countTurns(level)
+    turns += countStartedTurns(level)
     for (const cell of level) {
       if (cell.status === 'moved') away.push(calls.passOver(cell.address, wait))
       else for (const child of cell.extra!.remoteChildren?.values() ?? []) away.push(calls.passOver(child, wait))
@@ -70,7 +70,7 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
  * Waits until an actor has handled its messages, or makes no progress. A running turn counts as progress: it has its
  * own limit.
  */
-async function waitUntilHandledOrStalled(cell: Cell, owed: OwedMessages): Promise<void> {
+async function waitUntilHandledOrStalled(cell: Cell, owed: MailboxDrain): Promise<void> {
   const handled = owed.handled().then(() => true)
   for (let before = -1; before !== owed.progress || openTurns(cell).length > 0;) {
     // After a turn has timed out, its actor may need a moment to start again.

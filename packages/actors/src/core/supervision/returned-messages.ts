@@ -11,7 +11,15 @@ import { argumentList } from '../actors/caller.ts'
 import { fenceTo } from '../actors/gate.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
-import { ACTOR_ENDS, FLUSH, hasCaller, HEARD, ONCE, RETURNED, WAKE } from '../behaviors/built-in.ts'
+import {
+  KEY_ACTOR_STOPPING,
+  FLUSH,
+  hasCaller,
+  HEARD,
+  ONCE,
+  RETURNED_MESSAGE_METHOD,
+  WAKE,
+} from '../behaviors/built-in.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { Parcel } from '../frames/frame.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
@@ -29,78 +37,80 @@ function localRouterOf(cell: Cell): Cell | undefined {
 }
 
 /** Makes a router on this thread hold the messages for this actor's key. Returns false if it has held them already. */
-export function holdAtRouter(cell: Cell, router = localRouterOf(cell)): boolean {
+export function holdKeyMessagesAtRouter(cell: Cell, router = localRouterOf(cell)): boolean {
   const holdKey = router && traitsOf(router.address.protocol)?.holdKey
   return holdKey?.(router!.state as never, cell.extra!.as!.key, cell.address.id) === true
 }
 
 /** Notes that a key's actor is about to end of its own accord, so that a `stop()` under way does not cost its messages. */
-export function markOwnEnd(cell: Cell): NonNullable<Extra['stop']> {
+export function markSelfInitiatedStop(cell: Cell): NonNullable<Extra['stop']> {
   const stop = cell.extra!.ensureStop()
   stop.isEarly ||= !stop.isImmediate
   return stop
 }
 
-const endsByItself = ({ stop, stopsItself }: Extra): boolean => stop?.isEarly === true || stopsItself
+const isSelfInitiatedStop = ({ stop, hasRequestedOwnStop }: Extra): boolean =>
+  stop?.isEarly === true || hasRequestedOwnStop
 
 /** True if a key's actor must not stop yet, as its router may still send it messages. `stop` is then called later. */
-export function awaitsRouter(cell: Cell, stop: () => void): boolean {
+export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean {
   const { core, address, parent } = cell
   const extra = cell.extra!
   if (extra.stop === undefined || parent === undefined || core.phase.isStopping || core.phase.isRetired) return false
-  if (extra.stop.routerHold !== undefined) return extra.stop.routerHold.status === 'asked'
-  if (!endsByItself(extra) || traitsOf(parent.protocol)?.holdKey === undefined) return false
+  if (extra.stop.routerHoldRequest !== undefined) return extra.stop.routerHoldRequest.status === 'asked'
+  if (!isSelfInitiatedStop(extra) || traitsOf(parent.protocol)?.holdKey === undefined) return false
   // Just after a move of either actor, messages are still on their way through its old thread.
   const router = localRouterOf(cell)
   if (router !== undefined && address.cell !== undefined && fenceTo(router, address) === undefined) return false
   const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>()
-  extra.stop.routerHold = { status: 'asked', confirm }
-  const request = [extra.as!.key, FLUSH, ACTOR_ENDS, address.id]
+  extra.stop.routerHoldRequest = { status: 'asked', confirm }
+  const request = [extra.as!.key, FLUSH, KEY_ACTOR_STOPPING, address.id]
   // A shard of 0.8.0 replies with undefined.
   new ActorRef(parent, undefined, { deadline: DEFAULT_WORK_LIMIT_MS }).askUnknown(ROUTE, request).then(
     isHeld => isHeld === true || confirm(false),
     () => confirm(false),
   )
   void confirmed.then(isHeld => {
-    extra.stop!.routerHold!.status = isHeld ? 'held' : 'failed'
+    extra.stop!.routerHoldRequest!.status = isHeld ? 'held' : 'failed'
     stop()
   })
   return true
 }
 
 /** Returns the queued messages of a key's stopping actor to its router. What stays behind becomes dead letters. */
-export function returnToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
+export function returnMessagesToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   const extra = cell.extra!
   const { as, stop, transactions, hasTakenMessage, interleavedQueue } = extra
   const router = localRouterOf(cell)
   const { holdKey, takeBackMail } = (cell.parent && traitsOf(cell.parent.protocol)) ?? {}
-  const isReached = router !== undefined || stop?.routerHold?.status === 'held'
-  const isUnasked = holdAtRouter(cell, router)
+  const isReached = router !== undefined || stop?.routerHoldRequest?.status === 'held'
+  const isUnasked = holdKeyMessagesAtRouter(cell, router)
   const keepsMail =
-    why !== 'faulted' && (isUnasked || (isReached && endsByItself(extra) && !!(holdKey ?? takeBackMail)))
-  const work = transactions?.takeLeftWork(keepsMail)
+    why !== 'faulted' && (isUnasked || (isReached && isSelfInitiatedStop(extra) && !!(holdKey ?? takeBackMail)))
+  const work = transactions?.takeWorkForNextActivation(keepsMail)
   if (!keepsMail || (!hasTakenMessage && work === undefined)) return
   // `route` takes no other built-in calls. Events go on only if their subscriptions do.
   const isKept = (method: string): boolean =>
-    method === HEARD ? work !== undefined : takeBackMail !== undefined || isCall(method)
+    method === HEARD ? work !== undefined : takeBackMail !== undefined || isUserCall(method)
   const routed = [interleavedQueue, cell.mailbox].flatMap(queue =>
     queue ? dequeueRoutedCalls(cell, queue, isKept) : [],
   )
   if (work !== undefined) {
     const argument = [as!.key, WAKE, cell.core.copyFor(work, cell.core)]
-    routed.unshift([{ head: routeHead(cell), from: undefined, argument }, 0, undefined])
+    routed.unshift([{ head: routeMessageHeader(cell), from: undefined, argument }, 0, undefined])
   }
   if (routed.length === 0) return
   threadOf(cell).closeStages.accepted.hasReturned = true
-  if (router === undefined) return sendToRouter(cell, routed)
-  if (takeBackMail === undefined) return queueAtRouter(router, as!.key, routed)
-  const mail = routed.map(([message]) => deliveryOf(router, message))
+  if (router === undefined) return sendToRemoteRouter(cell, routed)
+  if (takeBackMail === undefined) return requeueAtLocalRouter(router, as!.key, routed)
+  const mail = routed.map(([message]) => createRedelivery(router, message))
   takeBackMail(router.state as never, as!.key, cell.address.id, mail)
 }
-const isCall = (method: string): boolean => !method.startsWith('~') || method === ONCE || hasCaller(method)
-const routeHead = ({ core }: Cell): number => (core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS
+const isUserCall = (method: string): boolean => !method.startsWith('~') || method === ONCE || hasCaller(method)
+const routeMessageHeader = ({ core }: Cell): number =>
+  (core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS
 
-function queueAtRouter(router: Cell, key: string, routed: readonly RoutedMessage[]): void {
+function requeueAtLocalRouter(router: Cell, key: string, routed: readonly RoutedMessage[]): void {
   const { core, extra } = router
   extra!.parked?.release(key) // a stop and the messages behind it must be parked again, after these
   const queue = (extra!.interleavedQueue ??= core.newMailbox())
@@ -108,18 +118,18 @@ function queueAtRouter(router: Cell, key: string, routed: readonly RoutedMessage
   core.scheduler.enqueue(router)
 }
 /** The notice of the actor's end follows these messages, so the router has all of them before it starts the next actor. */
-function sendToRouter(cell: Cell, routed: readonly RoutedMessage[]): void {
+function sendToRemoteRouter(cell: Cell, routed: readonly RoutedMessage[]): void {
   const { core, address, parent, extra } = cell
   const send = (): void => {
     for (const [{ head, from, argument }] of routed) {
       const [key, ...call] = argument as unknown[]
-      core.forward(parent!, cell, head, from, [key, RETURNED, address.id, ...call])
+      core.forward(parent!, cell, head, from, [key, RETURNED_MESSAGE_METHOD, address.id, ...call])
     }
   }
   if (extra!.transactions === undefined) send()
   else extra!.transactions.bypass(send)
 }
-function deliveryOf(router: Cell, { head, from, argument }: TakenMessage): (to: unknown) => void {
+function createRedelivery(router: Cell, { head, from, argument }: TakenMessage): (to: unknown) => void {
   const [, method, ...args] = argument as [key: string, method: string, ...args: unknown[]]
   return to => (to as ActorRef).sendForward(router, from, (head & ASKED) !== 0, method, args)
 }
@@ -144,7 +154,7 @@ function dequeueRoutedCalls(cell: Cell, queue: Mailbox, isKept: (method: string)
       const parcel = (head & PARCEL) === 0 ? undefined : (argument as Parcel)
       const value = parcel === undefined ? argument : codec.decode(parcel.bytes, parcel.start, parcel.end, cell)
       message.argument = [extra!.as!.key, method, ...argumentList(head & (ONE_ARGUMENT | MANY_ARGUMENTS), value)]
-      message.head = routeHead(cell) | (head & ASKED)
+      message.head = routeMessageHeader(cell) | (head & ASKED)
       routed.push([message, bytes - queue.bytes, queue.takenTrace])
     } catch {
       core.undeliverable(address, head, from, 'unreadable')

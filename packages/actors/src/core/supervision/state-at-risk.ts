@@ -7,13 +7,13 @@ import type { Cell } from '../turns/cell.ts'
  * Records whether an actor would lose state with its thread, after a start or a move. `isUnsaved`: no room for a
  * checkpoint.
  */
-export function noteState(cell: Cell, isUnsaved = false): void {
+export function updateStateLossRisk(cell: Cell, isUnsaved = false): void {
   const { isInternal, protocol, behavior } = cell.loaded!
   // Among Troupe's own actors, only a host with a handover has data of users that no checkpoint holds.
   const isSafe = isInternal
     ? cell.extra?.handover === undefined
     : protocol.isPersistent || behavior.checkpoint === 'turn'
-  if (cell.isAtRisk || (isSafe && !isUnsaved)) return
-  cell.isAtRisk = true
+  if (cell.hasStateAtRisk || (isSafe && !isUnsaved)) return
+  cell.hasStateAtRisk = true
   cell.core.directory.atRisk[0]!++
 }

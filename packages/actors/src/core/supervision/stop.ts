@@ -13,8 +13,13 @@ import { type Cell, NO_STATE } from '../turns/cell.ts'
 import type { Asker } from '../actors/ask.ts'
 import type { Stopping } from '../behaviors/definition.ts'
 import { ActorStopped, type Ran, type TroupeError } from '../errors.ts'
-import { drainTree, needsDrain } from './orderly-stop.ts'
-import { awaitsRouter, holdAtRouter, markOwnEnd, returnToRouter } from './returned-messages.ts'
+import { drainTree, hasTreeWorkToDrain } from './orderly-stop.ts'
+import {
+  deferStopUntilRouterHolds,
+  holdKeyMessagesAtRouter,
+  markSelfInitiatedStop,
+  returnMessagesToRouter,
+} from './returned-messages.ts'
 import { runReleases } from './life-end.ts'
 import { threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
@@ -32,21 +37,21 @@ import { reportFault } from './fault-event.ts'
 export function requestStop(cell: Cell, drain: boolean, done?: () => void): void {
   if (cell.status === 'stopped') return done?.()
   const core = threadOf(cell)
-  if (cell.status === 'moved') return void stopElsewhere(cell, drain, done)
-  if (core.handoffs.departures.defers(cell, () => void stopElsewhere(cell, drain, done))) return
+  if (cell.status === 'moved') return void forwardStopToMovedActor(cell, drain, done)
+  if (core.handoffs.departures.defers(cell, () => void forwardStopToMovedActor(cell, drain, done))) return
   const isStopping = cell.status === 'stopping'
   if (!isStopping) cell.loaded?.mayEnd?.(cell, 'stop')
-  const drains = drain && !isStopping && (cell.extra?.stop !== undefined || needsDrain(cell))
+  const drains = drain && !isStopping && (cell.extra?.stop !== undefined || hasTreeWorkToDrain(cell))
   const extra = cell.ensureExtra()
   const stop = extra.ensureStop()
   if (done !== undefined) (stop.onStopped ??= []).push(done)
   if (isStopping) return
-  if (stop.routerHold?.status === 'asked') return stop.routerHold.confirm(drain)
+  if (stop.routerHoldRequest?.status === 'asked') return stop.routerHoldRequest.confirm(drain)
   stop.isOwn = false
   if (drains) {
     if (stop.drains || stop.isImmediate) return
     stop.drains = true
-    holdAtRouter(cell)
+    holdKeyMessagesAtRouter(cell)
     return void drainTree(cell).then(() => requestStop(cell, false))
   }
   stop.isImmediate = true
@@ -62,7 +67,7 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
 export function stopSelf(cell: Cell): void {
   // A stop in `started` is a failed start, which must not repeat.
   const isOwn = cell.status === 'running' && (cell.extra?.stop?.isOwn ?? true)
-  const isEarly = cell.status === 'running' && cell.extra?.as !== undefined && markOwnEnd(cell).isEarly
+  const isEarly = cell.status === 'running' && cell.extra?.as !== undefined && markSelfInitiatedStop(cell).isEarly
   requestStop(cell, false)
   if (cell.extra?.stop === undefined) return
   cell.extra.stop.isOwn = isOwn
@@ -78,7 +83,11 @@ export function stopped(cell: Cell | undefined, drain: boolean): Promise<void> {
 }
 
 /** Passes a stop request on to an actor that has moved. If its new thread is lost, the actor counts as stopped. */
-async function stopElsewhere({ core, address }: Cell, drain: boolean, done: (() => void) | undefined): Promise<void> {
+async function forwardStopToMovedActor(
+  { core, address }: Cell,
+  drain: boolean,
+  done: (() => void) | undefined,
+): Promise<void> {
   await Promise.allSettled([core.stop(address, drain)])
   done?.()
 }
@@ -92,8 +101,8 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   if (cell.status === 'stopping' || cell.status === 'stopped') return
   const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
   if (cell.extra?.as !== undefined) {
-    if (why === 'stopped' && awaitsRouter(cell, beginStopping.bind(undefined, cell, why, error))) return
-    returnToRouter(cell, why)
+    if (why === 'stopped' && deferStopUntilRouterHolds(cell, beginStopping.bind(undefined, cell, why, error))) return
+    returnMessagesToRouter(cell, why)
   }
   if (!phase.isStaying || cell.extra?.owed !== undefined) closeStages.dropped.onStopping(cell)
   if (!phase.isStaying) noteCutHolder(cell, why)
@@ -102,13 +111,13 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   const hasBegun = cell.status !== 'placed' && cell.status !== 'expected'
   setStatus(cell, 'stopping')
   cell.extra?.idleStop?.resolve(true)
-  returnMessages(cell, error)
+  reportUndeliveredMessages(cell, error)
   // The anchor of a group of goroutines has children before it begins.
-  if (!hasBegun) return stopChildren(cell, finisher(cell, why, error))
-  if (!hasPlainEnd(cell)) return endLife(cell, why, error, finisher(cell, why, error))
+  if (!hasBegun) return stopChildren(cell, createStopContinuation(cell, why, error))
+  if (!canStopOnFastPath(cell)) return endIncarnation(cell, why, error, createStopContinuation(cell, why, error))
   turns.endContext(cell)
-  endOwnCalls(cell)
-  if (hasChildren(cell)) stopChildren(cell, finisher(cell, why, error))
+  cancelSelfCalls(cell)
+  if (hasChildren(cell)) stopChildren(cell, createStopContinuation(cell, why, error))
   else finishStopping(cell, why, error)
 }
 
@@ -116,7 +125,7 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
  * True if stopping the actor can take the fast path: it has no handler in progress, no event publishing (feed) and no
  * `stopping` hook.
  */
-function hasPlainEnd({ turn, extra, loaded }: Cell): boolean {
+function canStopOnFastPath({ turn, extra, loaded }: Cell): boolean {
   if (turn !== undefined || loaded!.behavior.stopping !== undefined) return false
   return extra === undefined || (!extra.concurrentTurns?.size && extra.feed === undefined)
 }
@@ -124,7 +133,7 @@ function hasChildren({ extra }: Cell): boolean {
   return extra !== undefined && (extra.firstChild !== undefined || (extra.remoteChildren?.size ?? 0) > 0)
 }
 /** Creates the continuation of a stop. It is a separate function so that a synchronous stop allocates no closure. */
-function finisher(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): () => void {
+function createStopContinuation(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): () => void {
   return () => finishStopping(cell, why, error)
 }
 
@@ -132,7 +141,7 @@ function finisher(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | u
  * Ends an incarnation: its open turns, timers, watches and children, then its `stopping` hook and all that the hook
  * started.
  */
-export function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then: () => void): void {
+export function endIncarnation(cell: Cell, why: Stopping, error: TroupeError | undefined, then: () => void): void {
   const core = threadOf(cell)
   core.checkpoints.lifeEnded(cell)
   turns.revoke(cell, () => (error === undefined ? stoppedError(cell, 'unknown') : core.failures.toTroupeError(error)))
@@ -160,11 +169,11 @@ export function endLife(cell: Cell, why: Stopping, error: TroupeError | undefine
 
 /** Cancels the actor's timers, watches and pending self-calls, then stops its children. */
 function endCallsAndChildren(cell: Cell, then: () => void): void {
-  endOwnCalls(cell)
+  cancelSelfCalls(cell)
   stopChildren(cell, then)
 }
 
-function endOwnCalls(cell: Cell): void {
+function cancelSelfCalls(cell: Cell): void {
   const { extra } = cell
   if (extra === undefined) return
   extra.systemQueue = extra.interleavedSystemQueue = extra.endNotices = undefined
@@ -186,7 +195,7 @@ function cancelTimers({ core, extra }: Cell): void {
 }
 
 /** Goroutines may start their successors faster than a stop can reach them, so the wait for late ones needs an end. */
-const MAX_LATE_ROUNDS = 3
+const MAX_LATE_CHILD_STOP_ROUNDS = 3
 
 function stopChildren(cell: Cell, then: () => void): void {
   if (!hasChildren(cell)) return then()
@@ -199,7 +208,7 @@ function stopChildren(cell: Cell, then: () => void): void {
   const childStopped = (): void => {
     if (--left > 0) return
     // An actor stops these only now, as a starter's shield may have needed them.
-    const late = lateRounds++ < MAX_LATE_ROUNDS ? (extra.lateChildren?.splice(0) ?? []) : []
+    const late = lateRounds++ < MAX_LATE_CHILD_STOP_ROUNDS ? (extra.lateChildren?.splice(0) ?? []) : []
     left = late.length
     for (const child of late) core.stop(child, false).then(childStopped, childStopped)
     if (late.length > 0) return
@@ -215,7 +224,8 @@ function stopChildren(cell: Cell, then: () => void): void {
     }
   } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
   // An actor that stops itself drops only its own messages. A draining stop has covered its children, except on 0.8.0.
-  const isOwn = (extra.stop?.isOwn === true && !managesOwnWork(cell)) || extra.transactions?.hasLeftWork === true
+  const isOwn =
+    (extra.stop?.isOwn === true && !managesOwnWork(cell)) || extra.transactions?.hasWorkForNextActivation === true
   const drains = (child: Address): boolean =>
     isOwn || (extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child))
   for (const child of children) requestStop(child, isOwn, childStopped)
@@ -223,18 +233,18 @@ function stopChildren(cell: Cell, then: () => void): void {
 }
 
 /** Reports a stopping actor's queued messages as undeliverable. Timer calls and notices are dropped silently. */
-function returnMessages(cell: Cell, error: TroupeError | undefined): void {
+function reportUndeliveredMessages(cell: Cell, error: TroupeError | undefined): void {
   cell.extra?.parked?.putBackAll()
   const { core, mailbox, extra } = cell
-  if (extra?.interleavedQueue !== undefined) returnQueue(cell, extra.interleavedQueue, error)
+  if (extra?.interleavedQueue !== undefined) reportUndeliveredQueue(cell, extra.interleavedQueue, error)
   if (mailbox !== undefined) {
-    returnQueue(cell, mailbox, error)
+    reportUndeliveredQueue(cell, mailbox, error)
     core.giveMailbox(mailbox)
   }
   if (extra !== undefined) extra.interleavedQueue = extra.systemQueue = extra.interleavedSystemQueue = undefined
   cell.mailbox = undefined
 }
-function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError | undefined): void {
+function reportUndeliveredQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError | undefined): void {
   while (queue.count > 0) {
     const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
     queue.take(message)
@@ -264,7 +274,7 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   const { extra } = cell
   const rare = extra?.hasRareFields === true ? extra : undefined
   if (rare?.deferredReleases !== undefined) runReleases(cell)
-  if (rare?.name !== undefined) return releaseName(cell, rare.name, finisher(cell, why, error))
+  if (rare?.name !== undefined) return releaseName(cell, rare.name, createStopContinuation(cell, why, error))
   setStatus(cell, 'stopped')
   failDroppedSenders(cell, cell.state === NO_STATE ? extra?.previousState : cell.state)
   turns.endContext(cell)
@@ -275,11 +285,11 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
   rare?.run?.finish(error)
   if (rare?.onRoom !== undefined) for (const done of rare.onRoom) done(error ?? stoppedError(cell, 'no'))
-  if (extra?.stop?.onStopped !== undefined) confirmStop(cell, extra.stop.onStopped)
+  if (extra?.stop?.onStopped !== undefined) resolveStopCallers(cell, extra.stop.onStopped)
 }
 
 /** Resolves the callers of `stop` once the stopped actor's last messages are sent. */
-function confirmStop(cell: Cell, callbacks: readonly (() => void)[]): void {
+function resolveStopCallers(cell: Cell, callbacks: readonly (() => void)[]): void {
   threadOf(cell).handoffs.senders.afterHeld(cell, () => callbacks.forEach(done => done()))
 }
 

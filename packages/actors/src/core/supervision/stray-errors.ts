@@ -9,7 +9,7 @@ import type { SupervisionThread } from './thread.ts'
 const MAX_EXCEPTIONS_PER_SECOND = 100
 
 export function reportUnhandledRejection(core: SupervisionThread, reason: unknown): void {
-  if (!isReaderLeft(reason) && !takeHarmless(core.platform, reason)) report(core, reason)
+  if (!isReaderLeft(reason) && !takeHarmless(core.platform, reason)) emitUncaughtError(core, reason)
 }
 
 /** Returns the listener for a thread's uncaught exceptions. */
@@ -18,14 +18,14 @@ export function exceptionReporter(core: SupervisionThread): (error: unknown) => 
   const endSecond = (): void => {
     const omitted = count - MAX_EXCEPTIONS_PER_SECOND
     count = 0
-    if (omitted > 0) report(core, new Error(`${omitted} more exceptions were not caught within a second`))
+    if (omitted > 0) emitUncaughtError(core, new Error(`${omitted} more exceptions were not caught within a second`))
   }
   return error => {
     if (count++ === 0) core.later(1_000, endSecond)
-    if (count <= MAX_EXCEPTIONS_PER_SECOND) report(core, error)
+    if (count <= MAX_EXCEPTIONS_PER_SECOND) emitUncaughtError(core, error)
   }
 }
 
-function report(core: SupervisionThread, error: unknown): void {
+function emitUncaughtError(core: SupervisionThread, error: unknown): void {
   core.emit('unhandledRejection', { thread: core.platform.thread, error: core.failures.portable(error) })
 }

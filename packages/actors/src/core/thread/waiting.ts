@@ -92,7 +92,7 @@ function awaitsOnlyChannels(waits: readonly WaitNode[]): boolean {
 export const waitsForChannel = (core: ChannelThread): boolean => channelWaitsOf(core).length > 0
 
 /** Rejects all sends, receives and selects of this thread, as nothing can complete them. */
-export function rejectDeadlocked(core: ChannelThread, text: string): void {
+export function rejectDeadlockedWaits(core: ChannelThread, text: string): void {
   for (const wait of channelWaitsOf(core)) wait.abandon(new AskCycle(`deadlock: ${text}`))
 }
 function channelWaitsOf({ channels, directory }: ChannelThread): WaitNode[] {

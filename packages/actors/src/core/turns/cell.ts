@@ -23,7 +23,7 @@ import type { TurnThread } from './thread.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import * as turns from './turns.ts'
-import { IS_TIGHT } from '../message-budget.ts'
+import { NEARLY_FULL_FLAG_INDEX } from '../message-budget.ts'
 import type { MailboxSize } from '../transit.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 
@@ -33,7 +33,7 @@ const MAILBOXES_PER_PROXY = 4
 /** The placeholder for a cell's state before its first incarnation, and between two incarnations. */
 export const NO_STATE: unique symbol = Symbol('no state')
 
-const isActor = (from: From): boolean => from instanceof Address || from?.sender !== undefined
+const isSentByActor = (from: From): boolean => from instanceof Address || from?.sender !== undefined
 
 export class Cell implements LiveActor {
   readonly core: TurnThread
@@ -55,7 +55,7 @@ export class Cell implements LiveActor {
   /** True if rebalancing must not move the actor. The code that spawned or last moved it sets this. */
   pinned: boolean | undefined = undefined
   /** True if the actor is counted among those that would lose state with their thread (directory.ts). */
-  isAtRisk = false
+  hasStateAtRisk = false
   init: unknown
   parent: Address | undefined
   /**
@@ -134,7 +134,7 @@ export class Cell implements LiveActor {
   /** Queues a user message, subject to the mailbox's limits. The argument must already be this actor's copy. */
   accept(head: number, from: From, argument: unknown, bytes: number): void {
     const { extra, loaded } = this
-    const isRefused = extra?.stop?.drains === true && !isActor(from) && !extra.stopsItself
+    const isRefused = extra?.stop?.drains === true && !isSentByActor(from) && !extra.hasRequestedOwnStop
     if (this.status === 'stopped' || this.status === 'stopping' || isRefused) {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
@@ -218,7 +218,8 @@ export class Cell implements LiveActor {
   /** Applies the overflow policy if the queue is at the program's limit. Returns false if the new message is refused. */
   #makeRoom(queue: Mailbox, head: number, from: From, argument: unknown, bytes: number): boolean {
     const { loaded, status, core } = this
-    if (core.platform.budget.words[IS_TIGHT] !== 0 && this.hasBacklog) core.backpressure.noteBacklog(this)
+    if (core.platform.budget.words[NEARLY_FULL_FLAG_INDEX] !== 0 && this.hasBacklog)
+      core.backpressure.markBacklogged(this)
     if (!this.#isFull(queue, bytes)) return true
     // A message that was accepted before a move must be accepted after it, even if its encoded size is larger.
     if (status === 'arriving' || status === 'moved') return true

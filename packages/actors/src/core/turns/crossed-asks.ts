@@ -3,7 +3,7 @@
 // (the edge chasing of Chandy, Misra and Haas).
 //
 // Invariants:
-// - Only an ask that has waited for MIN_WAIT_MS behind an open turn starts a probe or carries one on.
+// - Only an ask that has waited for MIN_WAIT_BEFORE_PROBE_MS behind an open turn starts a probe or carries one on.
 // - As in a call chain, a turn is taken to await each of its open asks, unless it has piped a promise.
 // - All probes of a cycle choose the same ask to fail: the one with the shortest deadline, which would have expired.
 import { Address } from '../actors/address.ts'
@@ -20,20 +20,20 @@ import { openTurns, type Turn } from './turn.ts'
 import { managesOwnWork } from './work/under-way.ts'
 
 /** How long an ask waits before deadlock detection starts, as a shorter timeout in the handler may end the cycle. */
-const MIN_WAIT_MS = 700
+const MIN_WAIT_BEFORE_PROBE_MS = 700
 /** The least time between two searches of one mailbox for ask cycles. */
-const SEARCH_INTERVAL_MS = 150
+const CYCLE_SEARCH_INTERVAL_MS = 150
 /** Limits the cost of a search. A cycle behind a longer backlog ends by its deadlines. */
 const MAX_SEARCHED_MESSAGES = 65_536
-const MAX_NAMED_HANDLERS = 8
+const MAX_HANDLERS_IN_CYCLE_ERROR = 8
 
 /** An ask in the mailbox of `holder`. `waiter` names the turn that has made it, and `ms` is the time that it was given. */
 export type QueuedAsk = [thread: ThreadNumber, holder: ActorRef, waiter: string, ms: number]
 /** A message that follows waiting asks to find a cycle. `victim` is the ask to fail, `handlers` the turns passed. */
-type Probe = [origin: ActorRef, id: string, victim: QueuedAsk, handlers: string[]]
+type DeadlockProbe = [origin: ActorRef, id: string, victim: QueuedAsk, handlers: string[]]
 /** A turn that waits for an ask. `ask` is the number of that ask on the turn's thread, or negative if it is not known. */
-type Waiter = [actor: ActorRef, turn: number, ask: number]
-export type Step = [Waiter, Probe]
+type WaitingTurn = [actor: ActorRef, turn: number, ask: number]
+export type ProbeStep = [WaitingTurn, DeadlockProbe]
 
 interface ProbeThread extends TurnThread {
   readonly calls: TurnThread['calls'] & { send(thread: number, call: 'probeCycle' | 'breakCycle', args: unknown): void }
@@ -42,11 +42,11 @@ interface ProbeThread extends TurnThread {
 /** For each actor that is due for deadlock detection: the time up to which its queued asks have sent probes. */
 const probedUntil = new WeakMap<Cell, number>()
 /** For each turn: the ids of the deadlock probes that have passed it. */
-const passed = new WeakMap<Turn, Set<string>>()
+const probeIdsByTurn = new WeakMap<Turn, Set<string>>()
 
 /** Called when an actor's ask is queued behind an open turn. Such an ask is the last step into every cycle. */
-export function watchForCrossedAsks(cell: Cell): void {
-  if (!probedUntil.has(cell)) scheduleCycleSearch(cell, MIN_WAIT_MS, -Infinity)
+export function watchForAskCycle(cell: Cell): void {
+  if (!probedUntil.has(cell)) scheduleCycleSearch(cell, MIN_WAIT_BEFORE_PROBE_MS, -Infinity)
 }
 function scheduleCycleSearch(cell: Cell, ms: number, until: number): void {
   if (!probedUntil.has(cell)) cell.core.later(ms, () => startCycleProbes(cell))
@@ -54,95 +54,96 @@ function scheduleCycleSearch(cell: Cell, ms: number, until: number): void {
 }
 function startCycleProbes(cell: Cell): void {
   const { core } = cell
-  const [since, until] = [probedUntil.get(cell)!, core.platform.now() - MIN_WAIT_MS]
+  const [since, until] = [probedUntil.get(cell)!, core.platform.now() - MIN_WAIT_BEFORE_PROBE_MS]
   probedUntil.delete(cell)
   // A turn that has made no ask is in no ask cycle. If it closes one later, its own ask starts the probe.
-  if (!openTurns(cell).some(turn => turn.hasAsked && holdsMailbox(turn))) return
+  if (!openTurns(cell).some(turn => turn.hasAsked && isBlockingMailbox(turn))) return
   const asks = queuedAsks(cell)
   const next = asks.reduce((min, { startedAt }) => (startedAt > until ? Math.min(min, startedAt) : min), Infinity)
-  if (next < Infinity) scheduleCycleSearch(cell, Math.max(SEARCH_INTERVAL_MS, next - until), until)
+  if (next < Infinity) scheduleCycleSearch(cell, Math.max(CYCLE_SEARCH_INTERVAL_MS, next - until), until)
   const [origin, id] = [refTo(cell.address), `${cell.address.id} ${until}`]
-  const steps: Step[] = []
+  const steps: ProbeStep[] = []
   for (const ask of asks)
     if (ask.startedAt > since && ask.startedAt <= until)
-      forwardProbe(core, ask, [origin, id, describe(cell, ask), []], steps)
-  followProbes(core, steps)
+      forwardProbe(core, ask, [origin, id, toQueuedAsk(cell, ask), []], steps)
+  advanceDeadlockProbes(core, steps)
 }
 
 /** Follows deadlock probes through the turns of this thread, and sends them on to other threads. */
-export function followProbes(core: TurnThread, steps: Step[]): void {
-  const until = core.platform.now() - MIN_WAIT_MS
+export function advanceDeadlockProbes(core: TurnThread, steps: ProbeStep[]): void {
+  const until = core.platform.now() - MIN_WAIT_BEFORE_PROBE_MS
   for (const [[actor, serial, number], [origin, id, victim, earlier]] of steps) {
     const turn = cellOf(core, actor)?.openTurn(serial)
     const hasGivenUp = number >= 0 && core.asks.find(number) === undefined
     if (turn === undefined || turn.hasPiped || hasGivenUp) continue
     const { cell, method, asker } = turn
     const handlers = [inMessage((cell.extra?.as ?? cell.address).id, method.name), ...earlier]
-    handlers.splice(MAX_NAMED_HANDLERS)
-    if (holdsMailbox(turn) && cell.address.equals(origin.address)) {
-      onCycle(cell, victim, handlers)
+    handlers.splice(MAX_HANDLERS_IN_CYCLE_ERROR)
+    if (isBlockingMailbox(turn) && cell.address.equals(origin.address)) {
+      onCycleDetected(cell, victim, handlers)
       continue
     }
-    if (passed.get(turn)?.has(id) === true) continue
-    const queued = holdsMailbox(turn) ? queuedAsks(cell).filter(({ startedAt }) => startedAt <= until) : []
-    const isAwaited = turn.fate === undefined && isOfTurn(asker)
-    if (isAwaited || queued.length > 0) passed.set(turn, (passed.get(turn) ?? new Set<string>()).add(id))
+    if (probeIdsByTurn.get(turn)?.has(id) === true) continue
+    const queued = isBlockingMailbox(turn) ? queuedAsks(cell).filter(({ startedAt }) => startedAt <= until) : []
+    const isAwaited = turn.fate === undefined && isOpenAskFromTurn(asker)
+    if (isAwaited || queued.length > 0)
+      probeIdsByTurn.set(turn, (probeIdsByTurn.get(turn) ?? new Set<string>()).add(id))
     if (isAwaited) forwardProbe(core, asker, [origin, id, victim, handlers], steps)
     for (const ask of queued)
-      forwardProbe(core, ask, [origin, id, firstToExpire(victim, describe(cell, ask)), handlers], steps)
+      forwardProbe(core, ask, [origin, id, firstToExpire(victim, toQueuedAsk(cell, ask)), handlers], steps)
   }
 }
 /** Passes a deadlock probe to the turn that has made `ask`. */
-function forwardProbe(core: TurnThread, ask: Asker, probe: Probe, steps: Step[]): void {
+function forwardProbe(core: TurnThread, ask: Asker, probe: DeadlockProbe, steps: ProbeStep[]): void {
   const { routes, platform, nodes, calls } = core as ProbeThread
   const { actor, turn } = ask.chain!
   const { thread, number } = ask.peekHandle?.() ?? {
     thread: ask instanceof CancellableAsk ? ask.thread : routes.threadIdOf(routes.of(actor)),
     number: -1,
   }
-  const step: Step = [[refTo(actor), turn, number], probe]
+  const step: ProbeStep = [[refTo(actor), turn, number], probe]
   if (thread === platform.thread) steps.push(step)
   else if (supports(nodes.releaseOf(thread), 'cycleProbes')) calls.send(thread, 'probeCycle', step)
 }
 
-function onCycle(origin: Cell, victim: QueuedAsk, handlers: string[]): void {
+function onCycleDetected(origin: Cell, victim: QueuedAsk, handlers: string[]): void {
   const core = origin.core as ProbeThread
   const [{ number: thread }] = victim
   if (thread === core.platform.thread) breakCycle(core, victim, handlers)
   else core.calls.send(thread, 'breakCycle', [victim, handlers])
   // The probe has skipped any further cycle that shares a turn with this one.
-  scheduleCycleSearch(origin, SEARCH_INTERVAL_MS, -Infinity)
+  scheduleCycleSearch(origin, CYCLE_SEARCH_INTERVAL_MS, -Infinity)
 }
 export function breakCycle(core: TurnThread, [, holder, waiter]: QueuedAsk, handlers: readonly string[]): void {
   const cell = cellOf(core, holder)
   if (cell === undefined) return
-  const cycle = [...handlers, handlers.length < MAX_NAMED_HANDLERS ? handlers[0] : '…'].join(' → ')
+  const cycle = [...handlers, handlers.length < MAX_HANDLERS_IN_CYCLE_ERROR ? handlers[0] : '…'].join(' → ')
   const text = `these handlers wait for each other: ${cycle}; use tell for one of their asks, or let a handler interleave`
   for (const ask of queuedAsks(cell))
-    if (waiterOf(ask) === waiter) ask.fail(new AskCycle(text, { actor: cell.address.id, ran: 'no' }))
+    if (waitingTurnIdOf(ask) === waiter) ask.fail(new AskCycle(text, { actor: cell.address.id, ran: 'no' }))
 }
 
 const cellOf = ({ directory, routes }: TurnThread, { address }: ActorRef): Cell | undefined =>
   directory.at(routes.of(address))
 const refTo = (address: Address): ActorRef => new ActorRef(address, undefined)
-const waiterOf = ({ chain }: Asker): string => `${chain!.actor.id} ${chain!.turn}`
-const isOfTurn = (ask: Asker | undefined): ask is Asker => ask?.chain !== undefined && !ask.settled
+const waitingTurnIdOf = ({ chain }: Asker): string => `${chain!.actor.id} ${chain!.turn}`
+const isOpenAskFromTurn = (ask: Asker | undefined): ask is Asker => ask?.chain !== undefined && !ask.settled
 /** Troupe's own actors bound their waits themselves. */
-const holdsMailbox = ({ cell, method }: Turn): boolean => !method.interleave && !managesOwnWork(cell)
+const isBlockingMailbox = ({ cell, method }: Turn): boolean => !method.interleave && !managesOwnWork(cell)
 
 /** Returns the open asks in an actor's mailbox that turns have made. */
 function queuedAsks({ mailbox }: Cell): Asker[] {
   const asks: Asker[] = []
   if (!mailbox?.asks) return asks
   mailbox.some((_, from, index) => {
-    if (!(from instanceof Address) && isOfTurn(from)) asks.push(from)
+    if (!(from instanceof Address) && isOpenAskFromTurn(from)) asks.push(from)
     return asks.length === mailbox.asks || index >= MAX_SEARCHED_MESSAGES
   })
   return asks
 }
-function describe({ core, address }: Cell, ask: Asker): QueuedAsk {
+function toQueuedAsk({ core, address }: Cell, ask: Asker): QueuedAsk {
   const ms = Math.min(Math.round(ask.until - ask.startedAt), Number.MAX_SAFE_INTEGER)
-  return [new ThreadNumber(core.platform.thread), refTo(address), waiterOf(ask), ms]
+  return [new ThreadNumber(core.platform.thread), refTo(address), waitingTurnIdOf(ask), ms]
 }
 function firstToExpire(one: QueuedAsk, other: QueuedAsk): QueuedAsk {
   const [[, , oneWaiter, oneMs], [, , otherWaiter, otherMs]] = [one, other]

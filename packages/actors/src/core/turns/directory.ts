@@ -43,7 +43,7 @@ export class Directory {
 
   constructor(core: TurnThread) {
     this.#core = core
-    this.atRisk = core.platform.atRiskWord ?? new Int32Array(1)
+    this.atRisk = core.platform.unsavedActorCounter ?? new Int32Array(1)
     this.#of(core.platform.threads - 1)
   }
 
@@ -98,8 +98,8 @@ export class Directory {
   remove(cell: Cell): void {
     const { address } = cell
     address.cell = undefined
-    if (cell.isAtRisk) this.atRisk[0]!--
-    cell.isAtRisk = false
+    if (cell.hasStateAtRisk) this.atRisk[0]!--
+    cell.hasStateAtRisk = false
     const spawnedHere = address.home === this.#core.platform.thread
     if (spawnedHere && !this.#of(address.birth).here.delete(address.serial)) return
     this.size--

@@ -13,17 +13,17 @@ import { hasMethods, replaceItems, shallowCopy } from '../values/state-parts.ts'
 /**
  * Each object of an initial state, with the first actor that got it. Simulated threads share objects, and so this map.
  */
-const firstSeen = new WeakMap<object, { readonly actor: string; readonly original: object }>()
+const firstOwnerByObject = new WeakMap<object, { readonly actor: string; readonly original: object }>()
 
 /** Copies those objects of a new initial state that another actor's state holds too. */
-export function unshareState(cell: Cell): void {
+export function unshareInitialState(cell: Cell): void {
   const { state } = cell
   if (typeof state !== 'object' || state === null || cell.loaded!.isInternal) return
-  cell.state = isFlat(state) ? { ...state } : (copyOfData(state) ?? copySharedParts(state, cell))
+  cell.state = hasOnlyPrimitiveFields(state) ? { ...state } : (tryCopyPlainData(state) ?? copySharedParts(state, cell))
 }
 
 /** True for an ordinary object of primitives, which a spread copies. Many states are, so their spawns need no walk. */
-function isFlat(state: object): boolean {
+function hasOnlyPrimitiveFields(state: object): boolean {
   if (Object.getPrototypeOf(state) !== Object.prototype || !Object.isExtensible(state)) return false
   for (const key of Object.getOwnPropertyNames(state)) {
     const { value, enumerable, writable }: { value?: unknown } & PropertyDescriptor = Object.getOwnPropertyDescriptor(
@@ -36,7 +36,7 @@ function isFlat(state: object): boolean {
 }
 
 /** Returns a deep copy, or undefined if the state holds more than parts, primitives and refs. */
-function copyOfData(state: object): unknown {
+function tryCopyPlainData(state: object): unknown {
   const copies = new Map<object, object>()
   let isData = true
   const copyOf = (item: unknown): unknown => {
@@ -59,11 +59,11 @@ function copySharedParts(state: object, { address }: Cell): unknown {
   const ownOf = (item: unknown): unknown => {
     if (typeof item !== 'object' || item === null) return item
     if (owned.has(item)) return owned.get(item)
-    const first = firstSeen.get(item)
+    const first = firstOwnerByObject.get(item)
     if (first !== undefined && (first.actor === address.id || hasMethods(item))) return item
     const copy = shallowCopy(first?.original ?? item)
     if (copy === undefined) return item
-    if (first === undefined) firstSeen.set(item, { actor: address.id, original: copy })
+    if (first === undefined) firstOwnerByObject.set(item, { actor: address.id, original: copy })
     owned.set(item, first === undefined ? item : copy)
     return owned.get(item)
   }

@@ -1,7 +1,13 @@
 // Converts an actor's state to what a move, a checkpoint or a timed-out turn copies, and back.
 //
 // Invariant: the restored state acts as the original did, or its conversion throws.
-import { type NewState, ShapedState, shapeOf, type StateShape, withShape } from '../actors/state-shape.ts'
+import {
+  type InitialStateFactory,
+  ShapedState,
+  shapeOf,
+  type StateShape,
+  restoreStateShape,
+} from '../actors/state-shape.ts'
 import { stateOf } from '../behaviors/definition.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { stateFrom } from '../behaviors/registry.ts'
@@ -12,17 +18,17 @@ import type { Cell } from './cell.ts'
 export function shapeOfState(cell: Cell): StateShape | undefined {
   const { behavior, protocol } = cell.loaded!
   if (typeof cell.state !== 'object' || traitsOf(protocol)?.internal === true) return undefined
-  return shapeOf(behavior, cell.state, newStateOf(cell))
+  return shapeOf(behavior, cell.state, initialStateFactoryOf(cell))
 }
 
 /** Sets the state of an actor that has its init, from a copy that this version of its behavior has made. */
-export function adoptState(cell: Cell, from: Pick<Protocol, 'version'>, copy: unknown): void {
+export function restoreStateFromCopy(cell: Cell, from: Pick<Protocol, 'version'>, copy: unknown): void {
   const { plain, shape } = copy instanceof ShapedState ? copy : { plain: copy, shape: undefined }
   const build = (): unknown => stateFrom(cell.loaded!, from, plain)
-  cell.state = shape === undefined ? build() : withShape(shape, build, newStateOf(cell))
+  cell.state = shape === undefined ? build() : restoreStateShape(shape, build, initialStateFactoryOf(cell))
 }
 
-export function newStateOf(cell: Cell): NewState {
+export function initialStateFactoryOf(cell: Cell): InitialStateFactory {
   const copy = <T>(value: T): T => cell.core.copyFor(value, cell) as T
   return () => stateOf(cell.loaded!.behavior, copy, copy(cell.init), undefined)
 }

@@ -77,7 +77,7 @@ export interface TurnThread extends ActorThread {
   keepSpare(): void
   /** Creates a `ctx`: the one that all exclusive turns share, or with `turn` one for that concurrent turn. */
   contextOf(cell: Cell, turn: Turn | undefined): TurnContext
-  readonly backpressure: { noteBacklog(cell: Cell): void }
+  readonly backpressure: { markBacklogged(cell: Cell): void }
   newMailbox(): Mailbox
   /** Returns a mailbox from the pool, or a new one if the pool is empty. */
   takeMailbox(): Mailbox

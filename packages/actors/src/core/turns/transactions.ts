@@ -29,10 +29,10 @@ export interface ActorTransactions extends TransactionGate {
   /** Takes back a turn that the core has ended while its handler awaits. The actor starts no other on this thread. */
   takeBackEndedTurn(): void
   /** After a timeout: saves the timers, subscriptions and other work of earlier calls for the next incarnation. */
-  keepWork(): void
-  readonly hasLeftWork: boolean
-  /** Returns what `keepWork` has set aside, as the argument of a `WAKE` for the next actor, or lets it end with this one. */
-  takeLeftWork(isPassedOn: boolean): object | undefined
+  saveWorkForNextActivation(): void
+  readonly hasWorkForNextActivation: boolean
+  /** Returns what `saveWorkForNextActivation` has set aside, as the argument of a `WAKE` for the next actor, or lets it end with this one. */
+  takeWorkForNextActivation(isPassedOn: boolean): object | undefined
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */
   savepoint(): () => void
   /** Returns or throws as `run` does, once an asynchronous schema has judged the state for the next commit. */

@@ -59,7 +59,7 @@ export function expectRefusals(classes: readonly DeclaredClass[] = []): void {
 }
 
 /** The codes of Troupe's own refusals whose text quotes an error, or names nodes or other actors. */
-const INTERNAL_CODES = new Set([
+const INTERNAL_REFUSAL_CODES = new Set([
   ...['no-quorum', 'not-begun', 'group-refused', 'updating'],
   ...['step-failed', 'unhandled', 'lock-cycle', 'lock-reentered'],
 ])
@@ -68,7 +68,7 @@ const INTERNAL_CODES = new Set([
  * also a code of applications, so the one that wraps an error is told by its cause, or in a store by its data.
  */
 export const isInternalRefusal = ({ code, data, cause }: { code: string; data?: unknown; cause?: unknown }): boolean =>
-  INTERNAL_CODES.has(code) || (code === 'rejected' && (cause !== undefined || 'wrapsError' in Object(data)))
+  INTERNAL_REFUSAL_CODES.has(code) || (code === 'rejected' && (cause !== undefined || 'wrapsError' in Object(data)))
 
 /** Returns the Refusal for an instance of a declared class, and any other value as it is. */
 export function toRefusal<T>(error: T): T | Refusal {

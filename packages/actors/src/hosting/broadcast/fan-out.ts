@@ -74,7 +74,7 @@ export function fanOut(
   }
   // Keys run before further shards. Otherwise the calls of a whole thread would wait at once, and load the garbage
   // collector.
-  cell.core.scheduler.runFirst(() => keys.forEach(sendTo))
+  cell.core.scheduler.runWithWakePriority(() => keys.forEach(sendTo))
   if (outcomes === undefined) return undefined
   const reply = ctx.later<ShardBroadcastReply>()
   outcomes.collector.then(

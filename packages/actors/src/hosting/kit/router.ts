@@ -6,7 +6,12 @@
 import type { AnyBehavior, Context } from '../../api/behavior.ts'
 import type { Ref } from '../../api/ref.ts'
 import { readCall, writeCall } from '../../core/actors/call.ts'
-import { ACTOR_ENDS, FLUSH, RETURNED, returnedOf } from '../../core/behaviors/built-in.ts'
+import {
+  KEY_ACTOR_STOPPING,
+  FLUSH,
+  RETURNED_MESSAGE_METHOD,
+  parkingKeyForReturned,
+} from '../../core/behaviors/built-in.ts'
 import { SystemClosed } from '../../core/errors.ts'
 import { declareTraits } from '../declare-traits.ts'
 import { composed, keyed, openStoreFor, persistentName, rulesOf } from '../hosted.ts'
@@ -53,7 +58,7 @@ export function defineRouter(meta: ImportMeta, parts: KeyedHostBehaviors): Keyed
         ctx.state.actors.delete(key)
         ctx.state.ending.delete(key)
         // Messages that are released last are handled first, so those that the actor has returned precede newer ones.
-        for (const parked of [key, returnedOf(key)]) keyGate(ctx, settings.group).release(parked)
+        for (const parked of [key, parkingKeyForReturned(key)]) keyGate(ctx, settings.group).release(parked)
       },
       settled: recordCallOutcome,
     },
@@ -124,9 +129,10 @@ function route(
 ): unknown {
   const { actors, ending } = ctx.state
   const gate = keyGate(ctx, group)
-  if (method === FLUSH) return args[0] === ACTOR_ENDS ? confirmKeyActorStop(ctx, key, args[1] as string) : undefined
-  if (method === RETURNED) {
-    if (actors.get(key)?.id === args[0]) return gate.hold(ctx, returnedOf(key))
+  if (method === FLUSH)
+    return args[0] === KEY_ACTOR_STOPPING ? confirmKeyActorStop(ctx, key, args[1] as string) : undefined
+  if (method === RETURNED_MESSAGE_METHOD) {
+    if (actors.get(key)?.id === args[0]) return gate.hold(ctx, parkingKeyForReturned(key))
     ;[, method, ...args] = args as [string, string, ...unknown[]]
   }
   if (gate.tryQueueBehindSpilled(ctx, key)) return undefined
@@ -167,7 +173,7 @@ function holdKey({ actors, ending }: RouterState, key: string, id: string): bool
   ending.add(key)
   return true
 }
-/** Handles `ACTOR_ENDS`, a key's notice that it stops. The router's stop tells it that no more messages will come. */
+/** Handles `KEY_ACTOR_STOPPING`, a key's notice that it stops. The router's stop tells it that no more messages will come. */
 function confirmKeyActorStop({ state }: RouterContext, key: string, id: string): boolean {
   holdKey(state, key, id)
   const actor = state.actors.get(key)

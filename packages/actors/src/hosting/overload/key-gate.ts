@@ -12,7 +12,7 @@ import type { Context } from '../../core/context/context.ts'
 import { type ActorId, MailboxFull, OVERLOAD, TroupeError } from '../../core/errors.ts'
 import { ASKED, METHOD_SHIFT, PARCEL } from '../../core/frames/message.ts'
 import { userTargetOf } from '../../core/groups/routed-message.ts'
-import { IS_TIGHT } from '../../core/message-budget.ts'
+import { NEARLY_FULL_FLAG_INDEX } from '../../core/message-budget.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { KINDS } from '../../core/turns/extra.ts'
 import type { Mailbox, ParkedMessages } from '../../core/turns/queues/mailbox.ts'
@@ -154,7 +154,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
     }
     this.#spillQueue.add(key, turn)
     turn.forwarded()
-    if (cell.core.platform.budget.words[IS_TIGHT] !== 0) cell.core.backpressure.noteBacklog(cell)
+    if (cell.core.platform.budget.words[NEARLY_FULL_FLAG_INDEX] !== 0) cell.core.backpressure.markBacklogged(cell)
   }
   /** Returns spilled messages to the router in batches, until none is left. */
   #returnSpilledToRouter(spill: SpillQueue): void {

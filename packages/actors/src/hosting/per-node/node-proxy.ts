@@ -5,7 +5,7 @@
 // - A message for which there is no host has not run. An ask fails with the reason, and a tell is a dead letter.
 import { behavior, type Context, type Ended } from '../../api/behavior.ts'
 import type { AnyRef } from '../../api/ref.ts'
-import { NODE_PROXY } from '../../core/actors/keyed-ref.ts'
+import { PER_NODE_PROXY_NAME } from '../../core/actors/keyed-ref.ts'
 import { layersIn } from '../../core/behaviors/traits.ts'
 import { ActorStopped } from '../../core/errors.ts'
 import type { NodeInfo } from '../../core/peers/node-settings.ts'
@@ -42,7 +42,7 @@ interface NodeProxyState {
 type NodeProxyContext = Context<NodeProxyState, 'found' | 'lost'>
 
 export const nodeProxy = behavior(moduleAt(import.meta), {
-  name: NODE_PROXY,
+  name: PER_NODE_PROXY_NAME,
   state: (group: string): NodeProxyState => ({ group, hosts: new Map() }),
   handlers: {
     route: (ctx, key: string, ...call: unknown[]): void => forward(ctx, key, 'route', call),

@@ -21,12 +21,12 @@ import { type ActorId, InvalidCall, Refusal, type TroupeError, UnknownMethod } f
 import type { Feed, FeedData } from '../../core/feeds/feed.ts'
 import { Settled } from '../../core/groups/settled.ts'
 import type { ReplayedGlobals } from '../../core/platform.ts'
-import { unshareState } from '../../core/turns/first-states.ts'
+import { unshareInitialState } from '../../core/turns/first-states.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
-import { type StateShape, withShape } from '../../core/actors/state-shape.ts'
-import { newStateOf, shapeOfState } from '../../core/turns/state-copy.ts'
+import { type StateShape, restoreStateShape } from '../../core/actors/state-shape.ts'
+import { initialStateFactoryOf, shapeOfState } from '../../core/turns/state-copy.ts'
 import { type FieldPath, formatPath, isRecord, setField, valueAt } from '../../core/values/fields.ts'
 import { objectsIn } from '../../core/values/objects-in.ts'
 import { receiver, type Sends } from '../host.ts'
@@ -163,9 +163,9 @@ export class RecordedActor {
     this.#recording.origin = at.time
     return this.#turn({ method: 'started', args: [], asked: false }, at, ctx => {
       this.#setInit(init)
-      cell.state = newStateOf(cell)()
+      cell.state = initialStateFactoryOf(cell)()
       this.#findAddedFields(() => plainOf(behavior, cell.state))
-      unshareState(cell)
+      unshareInitialState(cell)
       return behavior.started?.(ctx, 'spawned')
     })
   }
@@ -297,9 +297,9 @@ export class RecordedActor {
     const recording = this.#recording
     const { core, cell } = recording
     if ('init' in wire) this.#setInit(wire.init)
-    cell.state = withShape(wire, () => this.#stateFrom(state, version), newStateOf(cell))
+    cell.state = restoreStateShape(wire, () => this.#stateFrom(state, version), initialStateFactoryOf(cell))
     // `upgrade` and `restore` may spread a constant, as `state()` may.
-    if (version < this.version || recording.behavior.restore !== undefined) unshareState(cell)
+    if (version < this.version || recording.behavior.restore !== undefined) unshareInitialState(cell)
     this.#findAddedFields(this.#newPlainState, wire.deleted ?? [])
     recording.timers.clear()
     recording.watches.clear()
@@ -363,7 +363,10 @@ export class RecordedActor {
   }
   readonly #newPlainState = (): unknown => {
     const { cell, behavior } = this.#recording
-    return plainOf(behavior, this.#init === 'unknown' ? behavior.state(UNKNOWN_INIT as never) : newStateOf(cell)())
+    return plainOf(
+      behavior,
+      this.#init === 'unknown' ? behavior.state(UNKNOWN_INIT as never) : initialStateFactoryOf(cell)(),
+    )
   }
 
   // ── hashes, which replicas compare ────────────────────────────────────────────────────────────────────────────

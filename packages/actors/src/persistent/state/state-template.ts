@@ -4,7 +4,7 @@
 //
 // Invariant: nothing of this is in the stored text, so each release reads it.
 import { plainOptionsOf } from '../../core/actors/ref-options.ts'
-import { getterAt, getterPathsOf, type NewState, withShape } from '../../core/actors/state-shape.ts'
+import { getterAt, getterPathsOf, type InitialStateFactory, restoreStateShape } from '../../core/actors/state-shape.ts'
 import { StateSurvey } from '../../core/actors/state-survey.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { NotSendable } from '../../core/errors.ts'
@@ -20,7 +20,7 @@ export class StateTemplate {
   #getters: readonly FieldPath[] = []
   #bare: readonly FieldPath[] = []
 
-  constructor(behavior: BehaviorValue, newState: NewState) {
+  constructor(behavior: BehaviorValue, newState: InitialStateFactory) {
     this.#behavior = behavior
     try {
       const survey = new StateSurvey(behavior, newState())
@@ -32,14 +32,18 @@ export class StateTemplate {
   }
 
   /** Gives a state that has been loaded its getters, and takes the prototypes from its dictionaries. Returns it. */
-  applyTo(state: unknown, newState: NewState): unknown {
+  applyTo(state: unknown, newState: InitialStateFactory): unknown {
     if (this.#getters.length + this.#bare.length === 0) return state
     const bare = this.#bare.map(path => valueAt(state, path)).filter(isRecord)
-    return withShape({ bare, ...(this.#getters.length > 0 && { getters: this.#getters }) }, () => state, newState)
+    return restoreStateShape(
+      { bare, ...(this.#getters.length > 0 && { getters: this.#getters }) },
+      () => state,
+      newState,
+    )
   }
 
   /** Throws NotStorable if the state would read differently after a wake. It must have no cycle. */
-  check(state: unknown, newState: NewState): void {
+  check(state: unknown, newState: InitialStateFactory): void {
     try {
       const survey = new StateSurvey(this.#behavior, state)
       if (survey.getters.length + this.#getters.length > 0) this.#checkGetters(state, survey, newState)
@@ -49,7 +53,7 @@ export class StateTemplate {
       throw error instanceof NotSendable ? unstorable(error.path, error.what, REBUILD) : error
     }
   }
-  #checkGetters(state: unknown, survey: StateSurvey, newState: NewState): void {
+  #checkGetters(state: unknown, survey: StateSurvey, newState: InitialStateFactory): void {
     const known = new Set(this.#getters.map(textOf))
     const extra = getterPathsOf(survey, newState()).find(path => !known.has(textOf(path)))
     if (extra !== undefined) throw new NotSendable(textOf(extra), 'a getter that state() does not define for each key')

@@ -15,7 +15,7 @@ import {
 } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import { unshareState } from '../../core/turns/first-states.ts'
+import { unshareInitialState } from '../../core/turns/first-states.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import {
   type FieldPath,
@@ -245,7 +245,7 @@ export class StoredState {
     const { cell } = this.#owner
     if (cell === undefined || this.#describe !== undefined) return
     if (this.#behavior.snapshot === undefined && this.#behavior.restore === undefined) this.rollBack()
-    else unshareState(cell)
+    else unshareInitialState(cell)
   }
   /** Starts to follow the fields of a new actor's state. Pass that state, and its plain form `fresh`, if at hand. */
   #track(fresh?: unknown, first?: unknown): void {

@@ -2,7 +2,7 @@
 // ordinary codec, such a result silently holds the later value, and only if both were written to the same buffer.
 //
 // Invariant: at most one borrowed result is valid on a thread, as all its codecs write into msgpackr's one buffer.
-import type { Borrowed } from '../../core/platform.ts'
+import type { BorrowedEncoding } from '../../core/platform.ts'
 import { Codec } from './codec.ts'
 import { MAX_KEPT_BYTES } from './tokens.ts'
 
@@ -10,32 +10,32 @@ import { MAX_KEPT_BYTES } from './tokens.ts'
 const POISON = 0xc1
 
 export class CheckedCodec extends Codec {
-  override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): Borrowed {
+  override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): BorrowedEncoding {
     return lend(super.borrow(value, shares, apart, isStored))
   }
-  override borrowWire(value: unknown, isStored?: boolean): Borrowed {
+  override borrowWire(value: unknown, isStored?: boolean): BorrowedEncoding {
     return lend(super.borrowWire(value, isStored))
   }
-  override borrowShort(list: readonly unknown[]): Borrowed | undefined {
+  override borrowShort(list: readonly unknown[]): BorrowedEncoding | undefined {
     const short = super.borrowShort(list)
     return short && lend(short)
   }
-  override packInto(value: object, target: Uint8Array, at: number): number | Borrowed {
+  override packInto(value: object, target: Uint8Array, at: number): number | BorrowedEncoding {
     const result = super.packInto(value, target, at)
     if (typeof result !== 'number') return lend(result)
     current?.expire()
     return result
   }
-  override transcode(bytes: Uint8Array, start: number, end: number): Borrowed {
+  override transcode(bytes: Uint8Array, start: number, end: number): BorrowedEncoding {
     return lend(super.transcode(bytes, start, end))
   }
-  override transcodeFlat(bytes: Uint8Array, at: number): Borrowed {
+  override transcodeFlat(bytes: Uint8Array, at: number): BorrowedEncoding {
     return lend(super.transcodeFlat(bytes, at))
   }
 }
 
 /** A borrowed result. Once it has expired, reading `bytes` throws, and a view that was taken earlier holds POISON. */
-class Loan implements Borrowed {
+class Loan implements BorrowedEncoding {
   readonly start: number
   readonly end: number
   readonly sealed: number
@@ -43,7 +43,7 @@ class Loan implements Borrowed {
   /** A large value is not copied, because its buffer is not reused and the borrower may claim it. */
   readonly #isCopy: boolean
 
-  constructor({ bytes, start, end, sealed = 0 }: Borrowed) {
+  constructor({ bytes, start, end, sealed = 0 }: BorrowedEncoding) {
     this.#isCopy = end - start <= MAX_KEPT_BYTES
     this.#bytes = this.#isCopy ? Buffer.from(bytes.subarray(start, end)) : bytes
     this.start = this.#isCopy ? 0 : start
@@ -64,7 +64,7 @@ class Loan implements Borrowed {
 
 let current: Loan | undefined = undefined
 
-function lend(borrowed: Borrowed): Loan {
+function lend(borrowed: BorrowedEncoding): Loan {
   const loan = new Loan(borrowed)
   current?.expire()
   return (current = loan)

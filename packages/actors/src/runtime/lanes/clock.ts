@@ -14,7 +14,7 @@ import { uptime } from 'node:os'
 import { performance } from 'node:perf_hooks'
 import { isSameTime } from '../membership/clock-vote.ts'
 import { machineTime } from '../time/real-time.ts'
-import { outerDate } from '../time/outer-date.ts'
+import { unwrappedDate } from '../time/outer-date.ts'
 
 /** The zero point of a system's clock. Plain data, so that it can go into workerData. */
 export interface ClockOrigin {
@@ -68,7 +68,7 @@ export class Clock {
     this.#slept = new Float64Array(origin.slept)
     this.#offsets = new Float64Array(origin.offsets)
     this.#checkedAt = performance.now()
-    this.#wallOffset = outerDate().now() - this.#checkedAt
+    this.#wallOffset = unwrappedDate().now() - this.#checkedAt
   }
 
   /** Monotonic milliseconds since the origin, with a fraction; the same on every thread of the process. */
@@ -80,7 +80,7 @@ export class Clock {
   awake(): number {
     const localNow = performance.now()
     if (STOPS_DURING_SLEEP) {
-      const wallOffset = outerDate().now() - localNow // only a hint, so a fake `Date` does no harm
+      const wallOffset = unwrappedDate().now() - localNow // only a hint, so a fake `Date` does no harm
       if (
         Math.abs(wallOffset - this.#wallOffset) > UPTIME_RESOLUTION_MS ||
         Math.abs(localNow - this.#checkedAt) > UPTIME_CHECK_INTERVAL_MS
@@ -108,7 +108,7 @@ export class Clock {
    * jump, so never use it to measure a duration.
    */
   wall(): number {
-    const current = outerDate() // The build does not bind this, so it may be a test's fake.
+    const current = unwrappedDate() // The build does not bind this, so it may be a test's fake.
     const shown = current.now()
     if (current.now !== machineTime && this.#noteIfFake(shown)) return shown
     const offset = this.origin.isCorrected ? this.agreedOffset() : undefined

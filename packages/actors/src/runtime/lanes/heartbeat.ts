@@ -14,7 +14,7 @@ const ACTORS = 0
 const HEAP_USED = 1
 const HEAP_LIMIT = 2
 const HOOKS = 3
-const AT_RISK = 4
+const UNSAVED_ACTORS_INDEX = 4
 const BEAT = 32
 const TURN = BEAT + 1
 const LOAD = TURN + TURN_WORDS
@@ -22,8 +22,8 @@ const WORKER = LOAD + 1
 const NATIVE = WORKER + 1
 const REPORTS = 64
 const MS = REPORTS + 1
-const BLOCKED = MS + 1
-const CULPRIT = BLOCKED + 1
+const BLOCKED_FLAG_INDEX = MS + 1
+const CULPRIT = BLOCKED_FLAG_INDEX + 1
 
 /** `loading`: a `require` or the like is on the call stack. `importing`: an `import()` has not settled yet. */
 export type LoadState = (typeof LOAD_STATES)[number]
@@ -61,8 +61,8 @@ export class ThreadHeartbeat {
   }
 
   /** The shared counter of the actors that would lose state with this thread. */
-  get atRiskWord(): Int32Array {
-    return this.#words.subarray(this.#at + AT_RISK, this.#at + AT_RISK + 1)
+  get unsavedActorCounter(): Int32Array {
+    return this.#words.subarray(this.#at + UNSAVED_ACTORS_INDEX, this.#at + UNSAVED_ACTORS_INDEX + 1)
   }
 
   setLoadState(state: LoadState): void {
@@ -121,10 +121,10 @@ export class ThreadHeartbeat {
 
   /** True from the watchdog's report until it sees the next heartbeat. */
   get isBlocked(): boolean {
-    return Atomics.load(this.#words, this.#at + BLOCKED) === 1
+    return Atomics.load(this.#words, this.#at + BLOCKED_FLAG_INDEX) === 1
   }
   set isBlocked(isBlocked: boolean) {
-    Atomics.store(this.#words, this.#at + BLOCKED, Number(isBlocked))
+    Atomics.store(this.#words, this.#at + BLOCKED_FLAG_INDEX, Number(isBlocked))
   }
   /** The number of reports that the watchdog has made about this thread. */
   get reports(): number {

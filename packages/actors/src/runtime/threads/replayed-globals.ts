@@ -10,7 +10,7 @@ import type NodeCrypto from 'node:crypto'
 import { runningCode } from '../../core/actors/running-code.ts'
 import type { ReplayedGlobals, ReplayedValues } from '../../core/platform.ts'
 import { updateNamedImports } from '../time/named-imports.ts'
-import { outerDates } from '../time/outer-date.ts'
+import { originalDateByWrapper } from '../time/outer-date.ts'
 import { asyncContext } from './async-context.ts'
 import { callerOf } from './caller.ts'
 import { afterMicrotasks } from './microtasks.ts'
@@ -24,8 +24,8 @@ interface TemporalApi {
 }
 
 /** Marks a replacement. It is inherited, so a second copy of this module and this one wrap each other only once. */
-const REPLACED = Symbol('replayed')
-const RACES = ['race', 'any'] as const
+const REPLAY_WRAPPER_TAG = Symbol('replayed')
+const PROMISE_RACE_METHODS = ['race', 'any'] as const
 /** The clocks of `Temporal.Now`, each with the method that converts a ZonedDateTime to its result. */
 const TEMPORAL_CLOCKS = Object.entries({
   instant: 'toInstant',
@@ -38,46 +38,47 @@ const TEMPORAL_CLOCKS = Object.entries({
  * The sources of random bytes are not replayed: a library may pool their bytes, and would then repeat ids to other
  * code.
  */
-const BYTE_SOURCES = ['randomBytes', 'randomInt', 'randomFillSync'] as const
-const carrier = { asyncContext }
+const RANDOM_BYTE_FUNCTIONS = ['randomBytes', 'randomInt', 'randomFillSync'] as const
+const asyncContextHolder = { asyncContext }
 
 /** The replayed time and random numbers of the synchronous call that is running. */
-let ofCall: ReplayedValues | undefined
+let valuesOfSyncCall: ReplayedValues | undefined
 /** How many workflow functions are running. At 0, reads of time and random numbers skip the async context lookup. */
-let reactions = 0
+let runningWorkflowCount = 0
 /** Undoes the last `replaceDate`. */
 let restoreDate: (() => void) | undefined
 /** Maps each `Date` constructor of other code to its wrapper that returns replayed time. */
-const replayingDates = new WeakMap<DateConstructor, DateConstructor>()
+const replayWrapperByDate = new WeakMap<DateConstructor, DateConstructor>()
 
-function current(): ReplayedValues | undefined {
-  return ofCall ?? (reactions === 0 ? undefined : runningCode(carrier).replayed?.())
+function currentReplayedValues(): ReplayedValues | undefined {
+  return valuesOfSyncCall ?? (runningWorkflowCount === 0 ? undefined : runningCode(asyncContextHolder).replayed?.())
 }
 
 export const replayedGlobals: ReplayedGlobals = {
   install,
   during(values, run) {
-    const outer = ofCall
-    ofCall = values
-    const date = outerDates.has(Date) ? undefined : Date
-    if (date !== undefined) Reflect.set(globalThis, 'Date', replayingDate(date))
+    const outer = valuesOfSyncCall
+    valuesOfSyncCall = values
+    const date = originalDateByWrapper.has(Date) ? undefined : Date
+    if (date !== undefined) Reflect.set(globalThis, 'Date', createReplayingDate(date))
     try {
       return run()
     } finally {
-      ofCall = outer
+      valuesOfSyncCall = outer
       if (date !== undefined) Reflect.set(globalThis, 'Date', date)
     }
   },
-  beginReaction() {
+  replayUntilMicrotasksDrain() {
     install()
     replaceDate()
-    for (const name of RACES) if (!(REPLACED in Promise[name])) reportPromiseRaces(name)
-    reactions++
-    void afterMicrotasks().then(endReaction)
+    for (const name of PROMISE_RACE_METHODS) if (!(REPLAY_WRAPPER_TAG in Promise[name])) wrapToReportRaces(name)
+    runningWorkflowCount++
+    void afterMicrotasks().then(endWorkflowReplay)
   },
   watchRandomBytes() {
-    reportRandomBytes(crypto, 'getRandomValues')
-    if (BYTE_SOURCES.filter(name => reportRandomBytes(nodeCrypto(), name)).length > 0) updateNamedImports()
+    wrapToReportRandomBytes(crypto, 'getRandomValues')
+    if (RANDOM_BYTE_FUNCTIONS.filter(name => wrapToReportRandomBytes(nodeCrypto(), name)).length > 0)
+      updateNamedImports()
   },
   // avoids `randomBytes`, whose use in a workflow would be reported
   newSecret: () => nodeCrypto().generateKeySync('aes', { length: 128 }).export().toString('base64url'),
@@ -91,23 +92,24 @@ function install(): void {
   const { Temporal } = globalThis as { Temporal?: unknown }
   if (Temporal !== undefined) replaceTemporal(Temporal as TemporalApi)
   const { random } = Math
-  if (!(REPLACED in random)) replace(Math, 'random', () => current()?.random() ?? random())
-  if (!(REPLACED in crypto.randomUUID)) replaceUuid(crypto)
-  if (REPLACED in nodeCrypto().randomUUID) return
+  if (!(REPLAY_WRAPPER_TAG in random)) replace(Math, 'random', () => currentReplayedValues()?.random() ?? random())
+  if (!(REPLAY_WRAPPER_TAG in crypto.randomUUID)) replaceUuid(crypto)
+  if (REPLAY_WRAPPER_TAG in nodeCrypto().randomUUID) return
   if (replaceUuid(nodeCrypto())) updateNamedImports()
 }
 
 /** Removes the getter of `Date`, which slows each use of it, and on which the mocks of test runners may fail. */
-function endReaction(): void {
-  if (--reactions === 0) restoreDate?.()
+function endWorkflowReplay(): void {
+  if (--runningWorkflowCount === 0) restoreDate?.()
 }
 
 /** Returns true if it has wrapped the function, and false if that is wrapped already. */
-function reportRandomBytes<Name extends string>(owner: Record<Name, AnyFunction>, name: Name): boolean {
+function wrapToReportRandomBytes<Name extends string>(owner: Record<Name, AnyFunction>, name: Name): boolean {
   const draw = owner[name]
-  if (REPLACED in draw) return false
+  if (REPLAY_WRAPPER_TAG in draw) return false
   return replace(owner, name, function report(...args) {
-    if (reactions > 0) runningCode(carrier).onRandomBytes?.(`crypto.${name}() at ${callerOf(report)}`)
+    if (runningWorkflowCount > 0)
+      runningCode(asyncContextHolder).onRandomBytes?.(`crypto.${name}() at ${callerOf(report)}`)
     return draw.apply(owner, args)
   })
 }
@@ -115,9 +117,9 @@ function reportRandomBytes<Name extends string>(owner: Record<Name, AnyFunction>
 function replaceTemporal({ Now, Instant }: TemporalApi): void {
   for (const [name, convert] of TEMPORAL_CLOCKS) {
     const read = Now[name]!
-    if (REPLACED in read) continue
+    if (REPLAY_WRAPPER_TAG in read) continue
     replace(Now, name, (...args) => {
-      const values = current()
+      const values = currentReplayedValues()
       if (values === undefined) return read.apply(Now, args)
       const zoned = Instant.fromEpochMilliseconds(values.now()).toZonedDateTimeISO(args[0] ?? Now.timeZoneId())
       return convert === undefined ? zoned : zoned[convert]!()
@@ -125,40 +127,40 @@ function replaceTemporal({ Now, Instant }: TemporalApi): void {
   }
 }
 
-function reportPromiseRaces(name: (typeof RACES)[number]): void {
+function wrapToReportRaces(name: (typeof PROMISE_RACE_METHODS)[number]): void {
   const race = Reflect.get(Promise, name) as (entrants: Iterable<unknown>) => Promise<unknown>
   replace(Promise, name, function (this: PromiseConstructor, entrants: Iterable<unknown>) {
     const result = race.call(this, entrants)
-    if (reactions > 0) runningCode(carrier).onRace?.(entrants, result)
+    if (runningWorkflowCount > 0) runningCode(asyncContextHolder).onRace?.(entrants, result)
     return result
   })
 }
 
 function replaceUuid(owner: { randomUUID: AnyFunction }): boolean {
   const { randomUUID } = owner
-  return replace(owner, 'randomUUID', (...args) => current()?.uuid() ?? randomUUID.apply(owner, args))
+  return replace(owner, 'randomUUID', (...args) => currentReplayedValues()?.uuid() ?? randomUUID.apply(owner, args))
 }
 
 /** The replacement inherits from the function that it wraps, so a test's spy keeps its properties. */
 function replace<Name extends string>(owner: Record<Name, AnyFunction>, name: Name, wrapper: AnyFunction): boolean {
-  const value = Object.defineProperty(marked(wrapper, owner[name]), 'name', { value: name })
+  const value = Object.defineProperty(markAsWrapper(wrapper, owner[name]), 'name', { value: name })
   return Reflect.defineProperty(owner, name, { value, writable: true, configurable: true })
 }
 
-function marked<F extends AnyFunction>(wrapper: F, wrapped: object): F {
-  return Object.setPrototypeOf(Object.defineProperty(wrapper, REPLACED, { value: true }), wrapped)
+function markAsWrapper<F extends AnyFunction>(wrapper: F, wrapped: object): F {
+  return Object.setPrototypeOf(Object.defineProperty(wrapper, REPLAY_WRAPPER_TAG, { value: true }), wrapped)
 }
 
-const describeDate = (): { get?: () => DateConstructor } => Object.getOwnPropertyDescriptor(globalThis, 'Date')!
+const globalDateDescriptor = (): { get?: () => DateConstructor } => Object.getOwnPropertyDescriptor(globalThis, 'Date')!
 
 function replaceDate(): void {
-  const found = describeDate()
-  if (found.get !== undefined && REPLACED in found.get) return
+  const found = globalDateDescriptor()
+  if (found.get !== undefined && REPLAY_WRAPPER_TAG in found.get) return
   const outer = Date
-  const [read, proxy] = [found.get ?? (() => outer), replayingDate(outer)]
-  const get = marked(() => (current() === undefined ? read() : proxy), read)
+  const [read, proxy] = [found.get ?? (() => outer), createReplayingDate(outer)]
+  const get = markAsWrapper(() => (currentReplayedValues() === undefined ? read() : proxy), read)
   restoreDate = () => {
-    if (describeDate().get === get) Object.defineProperty(globalThis, 'Date', found)
+    if (globalDateDescriptor().get === get) Object.defineProperty(globalThis, 'Date', found)
     restoreDate = undefined
   }
   Reflect.defineProperty(globalThis, 'Date', {
@@ -171,17 +173,17 @@ function replaceDate(): void {
 }
 
 /** Wraps `Date` to return replayed time. It looks the time up at each call, as a module may keep the wrapper. */
-function replayingDate(outer: DateConstructor): DateConstructor {
-  const known = outerDates.has(outer) ? outer : replayingDates.get(outer)
+function createReplayingDate(outer: DateConstructor): DateConstructor {
+  const known = originalDateByWrapper.has(outer) ? outer : replayWrapperByDate.get(outer)
   if (known !== undefined) return known
-  const now = (): number => current()?.now() ?? outer.now()
+  const now = (): number => currentReplayedValues()?.now() ?? outer.now()
   const proxy: DateConstructor = new Proxy(outer, {
     apply: () => new outer(now()).toString(),
     construct: (_, args, subclass) =>
       Reflect.construct(outer, args.length === 0 ? [now()] : args, subclass === proxy ? outer : subclass),
     get: (_, member) => (member === 'now' ? now : Reflect.get(outer, member)),
   })
-  outerDates.set(proxy, outer)
-  replayingDates.set(outer, proxy)
+  originalDateByWrapper.set(proxy, outer)
+  replayWrapperByDate.set(outer, proxy)
   return proxy
 }

@@ -4,7 +4,7 @@
 const fatalErrors = new WeakSet<object>()
 
 /** Marks an exception as Troupe's own, and returns it. */
-export function fatal(error: unknown): unknown {
+export function markFatal(error: unknown): unknown {
   if (error instanceof Object) fatalErrors.add(error)
   return error
 }

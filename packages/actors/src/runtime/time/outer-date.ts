@@ -2,10 +2,10 @@
 import { machineTime } from './real-time.ts'
 
 /** Maps each `Date` wrapper that returns replayed time to the constructor that it wraps. */
-export const outerDates: WeakMap<DateConstructor, DateConstructor> = new WeakMap()
+export const originalDateByWrapper: WeakMap<DateConstructor, DateConstructor> = new WeakMap()
 
 /** The global `Date` as all other code sees it. It may be a test's fake. */
-export function outerDate(): DateConstructor {
+export function unwrappedDate(): DateConstructor {
   const { Date: date } = globalThis
-  return date.now === machineTime ? date : (outerDates.get(date) ?? date)
+  return date.now === machineTime ? date : (originalDateByWrapper.get(date) ?? date)
 }

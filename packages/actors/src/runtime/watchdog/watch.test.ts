@@ -169,8 +169,8 @@ test('a successor in the same slot begins anew', () => {
 })
 
 test('the watchdog does not end a blocked thread whose actors would lose state, and reports it as blocked until it continues', () => {
-  const on = new Stage({ sparesState: true })
-  on.pulses[1]!.atRiskWord[0] = 1
+  const on = new Stage({ keepsThreadsWithUnsavedState: true })
+  on.pulses[1]!.unsavedActorCounter[0] = 1
   on.pass(60_000, [0])
   expect([on.board.state(1), on.board.state(2), on.pulses[1]!.isBlocked]).toEqual(['running', 'lost', true])
   on.pass(250, [0, 1])

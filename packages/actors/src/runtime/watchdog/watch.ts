@@ -22,7 +22,7 @@ export interface WatchLimits {
   readonly blockedAfter: number
   readonly endBlockedAfter: number
   /** True if a thread is not declared lost while any of its actors would lose state. */
-  readonly sparesState?: boolean
+  readonly keepsThreadsWithUnsavedState?: boolean
   /** True if stall time also counts while the inspector is open. */
   readonly endWhileInspected: boolean
 }
@@ -133,7 +133,7 @@ export class HeartbeatWatch {
   }
 
   #applyLimits(watched: WatchedThread, slot: number): void {
-    const { blockedAfter, endBlockedAfter, sparesState } = this.#limits
+    const { blockedAfter, endBlockedAfter, keepsThreadsWithUnsavedState } = this.#limits
     const { incarnation, heartbeat, stalledMs, totalMs } = watched
     if (stalledMs >= blockedAfter && !watched.reported) {
       watched.reported = heartbeat.isBlocked = true
@@ -142,7 +142,7 @@ export class HeartbeatWatch {
       if (incarnation !== 0) this.#threadTable.notifyFirst()
     }
     if (incarnation === 0 || stalledMs < endBlockedAfter || this.#threadTable.stateIn(slot) === 'lost') return
-    if (sparesState === true && Atomics.load(heartbeat.atRiskWord, 0) > 0) return
+    if (keepsThreadsWithUnsavedState === true && Atomics.load(heartbeat.unsavedActorCounter, 0) > 0) return
     heartbeat.saveTurn()
     heartbeat.publishReport(totalMs)
     this.#threadTable.declareLost(incarnation)

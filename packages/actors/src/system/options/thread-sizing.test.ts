@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { checkSystemOptions } from './options.ts'
-import { limitsThatFit, poolThatFits } from './thread-sizing.ts'
+import { limitsThatFit, fitPoolToMemory } from './thread-sizing.ts'
 
 const GIB = 2 ** 30
 const machine = vi.hoisted(() => ({ bytes: 2 ** 40, cores: 8 }))
@@ -65,7 +65,7 @@ test('the thread pool of run() is not reduced outside a container, or with an ex
   machine.bytes = GIB
   const unset = { minThreads: 0, maxThreads: undefined, resourceLimits: undefined }
   const limited = { ...unset, resourceLimits: { maxOldGenerationSizeMb: 400 } }
-  expect(poolThatFits(unset, 1_024, caller)).toEqual(unset)
-  expect(poolThatFits(unset, 512, { ...caller, isSetByFlag: true })).toEqual(unset)
-  expect(poolThatFits(limited, 512, caller)).toEqual(limited)
+  expect(fitPoolToMemory(unset, 1_024, caller)).toEqual(unset)
+  expect(fitPoolToMemory(unset, 512, { ...caller, isSetByFlag: true })).toEqual(unset)
+  expect(fitPoolToMemory(limited, 512, caller)).toEqual(limited)
 })

@@ -36,7 +36,7 @@ export function limitsThatFit(
  * Fits the pool of `run` into a container, unless the program has set its heap limit. Outside a container the heaps stay
  * those of Node.js, as a single large call would otherwise get a small part of an idle machine.
  */
-export function poolThatFits(chosen: PoolSettings, memoryMb: number, caller: HeapLimit): PoolSettings {
+export function fitPoolToMemory(chosen: PoolSettings, memoryMb: number, caller: HeapLimit): PoolSettings {
   const { minThreads, resourceLimits } = chosen
   const isContainer = memoryMb < totalmem() / MIB
   if (!isContainer || caller.isSetByFlag || resourceLimits?.maxOldGenerationSizeMb !== undefined) return chosen

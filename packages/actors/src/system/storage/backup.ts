@@ -53,7 +53,7 @@ async function syncFile(path: string): Promise<void> {
 }
 
 /** Outside a cluster, all that a `dataDir` has besides the store's `file` is the program's. */
-async function filesBeside(file: string | undefined, dataDir: string | undefined): Promise<Partial<Backup>> {
+async function listFilesOutsideStore(file: string | undefined, dataDir: string | undefined): Promise<Partial<Backup>> {
   if (dataDir === undefined || !existsSync(dataDir)) return {}
   const others = (await readdir(dataDir)).filter(name => file === undefined || !isPartOf(file, dataDir, name))
   return { omitted: others.map(path => ({ path, why: FOREIGN_FILE_REASON })) }
@@ -71,7 +71,8 @@ async function saveActors(
   let copied: Promise<void> | undefined
   const saveStore =
     store && (file === undefined || existsSync(file)) ? () => (copied ??= backupStore(store, copy)) : undefined
-  const saved = node === undefined ? await filesBeside(file, dataDir) : await saveDataDirs(system, folder, saveStore)
+  const saved =
+    node === undefined ? await listFilesOutsideStore(file, dataDir) : await saveDataDirs(system, folder, saveStore)
   if (store === undefined && !existsSync(folder))
     throw new InvalidCall('there is nothing to back up: this node has no store, and no node has a dataDir')
   if (saveStore === undefined) return saved

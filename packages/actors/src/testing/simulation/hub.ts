@@ -71,7 +71,7 @@ export class SimHub implements HubLanes, Stepper {
       codec,
       stops: this.#stops,
       isFull: thread => {
-        const isFull = world.threads[0]!.budget.isClosedTo(thread)
+        const isFull = world.threads[0]!.budget.mustPauseRemoteSendsTo(thread)
         if (isFull && this.#nextPollAt === Infinity) this.#nextPollAt = world.now + POLL_INTERVAL_MS
         return isFull
       },

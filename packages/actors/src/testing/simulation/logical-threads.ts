@@ -77,14 +77,14 @@ export class SimLogicalThreads implements LogicalThreads {
   hang(thread: SimThread): void {
     if (thread.state !== 'running' || thread.hangs) return
     thread.hangs = true
-    const { blockedAfter, endBlockedAfter, sparesState } = this.#rules
+    const { blockedAfter, endBlockedAfter, keepsThreadsWithUnsavedState } = this.#rules
     const event = { thread: thread.thread, ms: blockedAfter, actor: undefined, method: undefined }
     void this.#afterDelay(blockedAfter, () => {
       if (thread.gone) return
       this.#reportedBlockedThreads.add(thread)
       this.#world.emit('threadBlocked', event)
     })
-    if (sparesState === true && thread.core.directory.atRisk[0]! > 0) return
+    if (keepsThreadsWithUnsavedState === true && thread.core.directory.atRisk[0]! > 0) return
     void this.#afterDelay(endBlockedAfter, () =>
       this.lose(thread, new Error(`it did nothing else for ${endBlockedAfter} ms`)),
     )

@@ -5,12 +5,12 @@ import { FLUSH } from '../../behaviors/built-in.ts'
 import type { TroupeError } from '../../errors.ts'
 import { type NumberedMessage, receiveNumbered } from '../../messaging/once.ts'
 import { waitForRoom } from '../../supervision/lifecycle.ts'
-import { breakCycle, followProbes, type QueuedAsk, type Step } from '../../turns/crossed-asks.ts'
+import { breakCycle, advanceDeadlockProbes, type QueuedAsk, type ProbeStep } from '../../turns/crossed-asks.ts'
 import { queuePipedResult } from '../../turns/queues/end-notices.ts'
 import { pipeOf } from '../../turns/work/pipes.ts'
 import { byAll, byHub, type CallSchema, list, cellOf } from '../call-schemas.ts'
 
-const queuedAsk: CallSchema = { items: ['thread', 'ref', 'text', 'number'] }
+const queuedAskSchema: CallSchema = { items: ['thread', 'ref', 'text', 'number'] }
 
 export const messageCalls = {
   ready: byAll(['ref'], (core, [ref]: [ActorRef]) => waitForRoom(ref.address, cellOf(core, ref))),
@@ -56,10 +56,10 @@ export const messageCalls = {
     core.cancellations.takeBack(from, ...call),
   ),
   probeCycle: byAll(
-    [{ items: ['ref', 'number', 'number'] }, { items: ['ref', 'text', queuedAsk, list('text')] }],
-    (core, step: Step) => followProbes(core, [step]),
+    [{ items: ['ref', 'number', 'number'] }, { items: ['ref', 'text', queuedAskSchema, list('text')] }],
+    (core, step: ProbeStep) => advanceDeadlockProbes(core, [step]),
   ),
-  breakCycle: byAll([queuedAsk, list('text')], (core, call: [QueuedAsk, string[]]) => breakCycle(core, ...call)),
+  breakCycle: byAll([queuedAskSchema, list('text')], (core, call: [QueuedAsk, string[]]) => breakCycle(core, ...call)),
   backlog: byAll(['whole'], (core, [ms]: [number]) => core.shedder.backlog.extend(ms)),
   /**
    * Sent by a remote thread with heavy traffic to this one. Returns the address and key for a direct connection

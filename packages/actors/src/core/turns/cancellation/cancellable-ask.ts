@@ -7,7 +7,7 @@
 // - Code that may be background work is aborted only if it has taken the signal itself.
 import type { Address } from '../../actors/address.ts'
 import { type Asker, type Chain, hasInheritedDeadline } from '../../actors/ask.ts'
-import type { Withdrawal } from '../../actors/thread.ts'
+import type { AskCancelResult } from '../../actors/thread.ts'
 import { inMessage } from '../../actors/display-names.ts'
 import { Aborted, ActorStopped, Expired, hasCause, isCut, type TroupeError } from '../../errors.ts'
 import { mayGoUnhandled } from '../../actors/harmless-rejections.ts'
@@ -25,12 +25,12 @@ const CALLER_ABORTED = 'its caller has stopped waiting'
 const reasons = new WeakSet<object>()
 
 /** The channel of a value that a turn has taken. */
-interface Source {
+interface SourceChannel {
   putBack(value: unknown): void
 }
 /** A channel's value that is the reply itself, or its `field`. The record outlasts the turn, so it must not keep the channel. */
-export interface RepliedValue {
-  readonly chan: WeakRef<Source>
+export interface ChannelValueInReply {
+  readonly chan: WeakRef<SourceChannel>
   readonly field: string | undefined
 }
 
@@ -82,12 +82,12 @@ export class CancellableAsk extends TimerNode implements Asker {
    * True once the turn has sent anything after taking a channel value, which may thus be passed on, and must not
    * return.
    */
-  #hasSent = false
+  #hasSentSinceReceive = false
   /** The values that the turn has taken from channels, which would be lost with its reply. */
-  readonly #taken: { readonly chan: Source; readonly value: unknown }[] = []
+  readonly #takenChannelValues: { readonly chan: SourceChannel; readonly value: unknown }[] = []
   #turn: Turn | undefined = undefined
   /** The turn's latest receive or select, while that waits. */
-  #receiving: Promise<unknown> | undefined = undefined
+  #pendingReceive: Promise<unknown> | undefined = undefined
   #onEnded: (() => void) | undefined = undefined
   readonly #caller: Asker
   readonly #method: string
@@ -125,19 +125,20 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
   reply(value: unknown, from: Address, method: string): void {
     this.release()
-    if (this.#taken.length > 0) this.cell.core.cancellations.noteReceived(this.key, this.#takenValuesIn(value))
+    if (this.#takenChannelValues.length > 0)
+      this.cell.core.cancellations.rememberChannelValuesInReply(this.key, this.#takenValuesIn(value))
     this.#caller.reply(value, from, method)
   }
   /** Finds the turn's channel values in its reply. None unless the reply holds all, and the turn has used no shield. */
-  #takenValuesIn(reply: unknown): RepliedValue[] {
-    if (this.#hasSent || this.#turn!.shields !== undefined) return []
+  #takenValuesIn(reply: unknown): ChannelValueInReply[] {
+    if (this.#hasSentSinceReceive || this.#turn!.shields !== undefined) return []
     const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []
     const fieldOf = new Map<unknown, string | undefined>(fields.map(([field, value]) => [value, field])).set(
       reply,
       undefined,
     )
-    if (!this.#taken.every(({ value }) => fieldOf.has(value))) return []
-    return this.#taken.map(({ chan, value }) => ({ chan: new WeakRef(chan), field: fieldOf.get(value) }))
+    if (!this.#takenChannelValues.every(({ value }) => fieldOf.has(value))) return []
+    return this.#takenChannelValues.map(({ chan, value }) => ({ chan: new WeakRef(chan), field: fieldOf.get(value) }))
   }
   fail(error: TroupeError): void {
     this.release()
@@ -172,28 +173,28 @@ export class CancellableAsk extends TimerNode implements Asker {
   /** Follows a receive or a select of the turn. */
   noteReceive(result: Promise<object>, cases: object): void {
     const end = (got?: { case?: string; done?: true; value?: unknown }): void => {
-      const chan = got && (cases as Record<string, { chan: Source } | undefined>)[got.case!]?.chan
-      if (chan !== undefined && 'done' in got!) this.noteTaken(chan, got)
-      if (this.#receiving === receiving) this.#receiving = undefined
+      const chan = got && (cases as Record<string, { chan: SourceChannel } | undefined>)[got.case!]?.chan
+      if (chan !== undefined && 'done' in got!) this.recordTakenValue(chan, got)
+      if (this.#pendingReceive === receiving) this.#pendingReceive = undefined
     }
-    const receiving = (this.#receiving = result.then(end, () => end()))
+    const receiving = (this.#pendingReceive = result.then(end, () => end()))
   }
   /**
    * Lets the cancellation of an ask wait for its turn to end, if that has taken a channel value. Undefined if it cannot
    * have.
    */
-  afterReceived(): Promise<Withdrawal> | undefined {
-    if (this.#taken.length === 0 && this.#receiving === undefined) return undefined
-    const ended = new Promise<Withdrawal>(resolve => (this.#onEnded = () => resolve('received')))
+  awaitTurnIfValueTaken(): Promise<AskCancelResult> | undefined {
+    if (this.#takenChannelValues.length === 0 && this.#pendingReceive === undefined) return undefined
+    const ended = new Promise<AskCancelResult>(resolve => (this.#onEnded = () => resolve('received')))
     // Another thread may have chosen the receive already.
-    return Promise.resolve(this.#receiving).then(() => this.#taken.length > 0 && ended)
+    return Promise.resolve(this.#pendingReceive).then(() => this.#takenChannelValues.length > 0 && ended)
   }
-  noteTaken(chan: Source, { done, value }: { done?: true | undefined; value?: unknown }): void {
-    if (done !== true) this.#taken.push({ chan, value })
+  recordTakenValue(chan: SourceChannel, { done, value }: { done?: true | undefined; value?: unknown }): void {
+    if (done !== true) this.#takenChannelValues.push({ chan, value })
   }
   /** Called for each tell, ask or send of the turn. */
   noteSend(): void {
-    this.#hasSent = this.#taken.length > 0
+    this.#hasSentSinceReceive = this.#takenChannelValues.length > 0
   }
   disownWork(): void {
     this.ownsWork = false

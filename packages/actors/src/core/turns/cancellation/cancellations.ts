@@ -9,12 +9,12 @@
 // - If the turn has taken a value from a channel, that answer follows its reply, which the caller then accepts.
 // - A reply that comes too late for that is sent back, and the values in it return to their channels.
 import type { Ask, Asker } from '../../actors/ask.ts'
-import type { Withdrawal } from '../../actors/thread.ts'
+import type { AskCancelResult } from '../../actors/thread.ts'
 import { declaresCancellable } from '../../behaviors/definition.ts'
 import { layersIn } from '../../behaviors/traits.ts'
 import { supports } from '../../peers/release.ts'
 import { withTimeout } from '../../timeout.ts'
-import { CancellableAsk, type RepliedValue } from './cancellable-ask.ts'
+import { CancellableAsk, type ChannelValueInReply } from './cancellable-ask.ts'
 import type { Cell } from '../cell.ts'
 import type { TurnThread } from '../thread.ts'
 import { CancelScope } from './cancel-scope.ts'
@@ -22,7 +22,7 @@ import { CancelScope } from './cancel-scope.ts'
 /** How long a caller that gives up waits to learn whether its handler had started. A busy thread cannot answer. */
 const MAX_ANSWER_WAIT_MS = 100
 const MAX_EARLY_CANCELLATIONS = 10_000
-const MAX_RECEIVED = 10_000
+const MAX_REMEMBERED_REPLIES = 10_000
 const NO_HANDLE = { thread: -1, number: -1 }
 
 export class Cancellations {
@@ -33,7 +33,7 @@ export class Cancellations {
   /** When the last early cancellation lapses. An ask that reaches this thread later needs no look-up. */
   earlyUntil = -Infinity
   /** The latest asks whose turns have taken values from channels, each with the values that its reply holds. */
-  readonly #received = new Map<string, readonly RepliedValue[]>()
+  readonly #channelValuesByAsk = new Map<string, readonly ChannelValueInReply[]>()
   readonly #core: TurnThread
 
   constructor(core: TurnThread) {
@@ -56,7 +56,7 @@ export class Cancellations {
     return ask
   }
   /** Cancels the ask `number` of `thread`. */
-  cancel(thread: number, number: number, isExpired: boolean): Withdrawal | Promise<Withdrawal> {
+  cancel(thread: number, number: number, isExpired: boolean): AskCancelResult | Promise<AskCancelResult> {
     const { platform, limits, nodes } = this.#core
     const takesReply = supports(nodes.releaseOf(thread), 'crossedReplies')
     const key = this.#keyOf(thread, number)
@@ -64,21 +64,22 @@ export class Cancellations {
     if (ask === undefined) {
       this.#early.set(key, (this.earlyUntil = platform.now() + limits.askDeadline))
       if (this.#early.size > MAX_EARLY_CANCELLATIONS) this.#early.delete(this.#early.keys().next().value!)
-      return takesReply && this.#received.has(key) && 'received'
+      return takesReply && this.#channelValuesByAsk.has(key) && 'received'
     }
-    const received = takesReply ? ask.afterReceived() : undefined
+    const received = takesReply ? ask.awaitTurnIfValueTaken() : undefined
     ask.cancel(isExpired || ask.until <= platform.now())
     // Until an actor has arrived, its move may be undone, and its old thread has a copy of the ask.
     return received ?? (ask.isDropped && ask.cell.status !== 'arriving')
   }
-  noteReceived(key: string, values: readonly RepliedValue[]): void {
-    if (this.#received.set(key, values).size > MAX_RECEIVED) this.#received.delete(this.#received.keys().next().value!)
+  rememberChannelValuesInReply(key: string, values: readonly ChannelValueInReply[]): void {
+    if (this.#channelValuesByAsk.set(key, values).size > MAX_REMEMBERED_REPLIES)
+      this.#channelValuesByAsk.delete(this.#channelValuesByAsk.keys().next().value!)
   }
   /** Returns the values in a reply that nobody has read to their channels. False if it has none, or one is lost. */
   takeBack(thread: number, number: number, reply: unknown): boolean {
     const key = this.#keyOf(thread, number)
-    const values = this.#received.get(key) ?? []
-    this.#received.delete(key)
+    const values = this.#channelValuesByAsk.get(key) ?? []
+    this.#channelValuesByAsk.delete(key)
     for (const { chan, field } of values)
       chan.deref()?.putBack(field === undefined ? reply : (reply as Record<string, unknown>)[field])
     return values.length > 0 && values.every(({ chan }) => chan.deref() !== undefined)
@@ -101,7 +102,7 @@ export class Cancellations {
   follow(thread: number, number: number): void {
     const { asks, calls, platform } = this.#core
     const ask = asks.find(number)
-    asks.findLate(number)?.addFollower(thread)
+    asks.findAskAwaitingLateReply(number)?.addFollower(thread)
     if (ask !== undefined) {
       // A goroutine's ask joins its scope only now, as an ask to a plain handler must go on after a stop.
       const sender = ask.sender?.present as Cell | undefined
@@ -125,7 +126,7 @@ export class Cancellations {
    * Cancels an ask that its caller has given up, at the threads that follow it. Returns a promise if another thread
    * must answer, or the handler may be about to reply with a channel's value.
    */
-  withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): Withdrawal | Promise<Withdrawal> {
+  withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): AskCancelResult | Promise<AskCancelResult> {
     const core = this.#core
     const { thread: self } = core.platform
     const { number } = ask
@@ -140,7 +141,7 @@ export class Cancellations {
     if (here !== false) answers.push(Promise.resolve(here))
     if (answers.length === 0) return false
     return withTimeout(core, MAX_ANSWER_WAIT_MS, Promise.all(answers)).then(
-      all => (all?.find(answer => answer !== false) ?? false) as Withdrawal,
+      all => (all?.find(answer => answer !== false) ?? false) as AskCancelResult,
     )
   }
   /**

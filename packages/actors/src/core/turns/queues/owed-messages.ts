@@ -21,7 +21,7 @@ export const isRouter = ({ loaded, extra }: Cell): boolean => loaded?.isRouter =
  * True if a stop must wait for the actor's messages. Not so for goroutines, or for parts of a host that resend lost
  * ones.
  */
-export function hasUsersMessages(cell: Cell): boolean {
+export function mustDrainBeforeStop(cell: Cell): boolean {
   if (cell.extra?.run !== undefined) return false
   const traits = traitsOf(cell.address.protocol)
   return isRouter(cell) || (traits?.internal ?? traits?.resumesWork) !== true
@@ -31,30 +31,31 @@ export function hasUsersMessages(cell: Cell): boolean {
  * Counts the turns that these actors have begun, apart from those of timers. The count is NaN while one is busy, so two
  * equal counts show that all were quiet in between.
  */
-export const countTurns = (cells: readonly Cell[]): number =>
-  cells.reduce((sum, cell) => sum + (isBusy(cell) ? NaN : cell.turns - (cell.extra?.timerTurns ?? 0)), 0)
+export const countStartedTurns = (cells: readonly Cell[]): number =>
+  cells.reduce((sum, cell) => sum + (isBusy(cell) ? NaN : cell.turns - (cell.extra?.timerTurnCount ?? 0)), 0)
 
 /** True if the actor has a message to handle, or may still get or send one because of an earlier turn. */
 export function isBusy(cell: Cell): boolean {
-  if ((cell.mailbox ?? cell.turn ?? cell.extra) === undefined || isGone(cell)) return false
+  if ((cell.mailbox ?? cell.turn ?? cell.extra) === undefined || hasStoppedOrMoved(cell)) return false
   const hasWork =
-    waitingIn(cell).some(count => count > 0) ||
-    (cell.status !== 'waiting' && openTurns(cell).some(turn => !isOfTimer(turn))) ||
+    queueLengthsOf(cell).some(count => count > 0) ||
+    (cell.status !== 'waiting' && openTurns(cell).some(turn => !isTimerOrWatchTurn(turn))) ||
     countHeldMessages(cell) > 0 ||
     Boolean(cell.extra?.supervisor?.queuedJobs.length) ||
     cell.extra?.transactions?.isStored === false ||
     cell.extra?.senderFence?.isHolding === true ||
-    awaitsPipe(cell)
-  return hasWork && hasUsersMessages(cell)
+    isAwaitingPipe(cell)
+  return hasWork && mustDrainBeforeStop(cell)
 }
 /** True if the actor awaits a piped promise. One from `started` does not count, as it may last as long as the actor. */
-function awaitsPipe(cell: Cell): boolean {
+function isAwaitingPipe(cell: Cell): boolean {
   const work = cell.extra?.pipes?.size ? cell.extra.underWay?.entries.values() : undefined
   return work?.some(one => one.kind === 'piped promise' && !one.isBegunByStarted) === true && !managesOwnWork(cell)
 }
-const isGone = ({ status }: Cell): boolean => status === 'stopping' || status === 'stopped' || status === 'moved'
+const hasStoppedOrMoved = ({ status }: Cell): boolean =>
+  status === 'stopping' || status === 'stopped' || status === 'moved'
 /** True for the turn of a timer or of a watch. */
-const isOfTimer = ({ head }: Turn): boolean => (head & TIMED) !== 0
+const isTimerOrWatchTurn = ({ head }: Turn): boolean => (head & TIMED) !== 0
 
 const queuesOf = ({ mailbox, extra }: Cell): (Mailbox | undefined)[] => [
   mailbox,
@@ -63,14 +64,14 @@ const queuesOf = ({ mailbox, extra }: Cell): (Mailbox | undefined)[] => [
   extra?.interleavedSystemQueue,
 ]
 /** The length of each queue. One that has only timers counts as empty. */
-const waitingIn = (cell: Cell): number[] =>
+const queueLengthsOf = (cell: Cell): number[] =>
   queuesOf(cell).map(
     (queue, at) => (at < 2 || queue?.some(call => !(call instanceof UserTimer)) ? queue?.count : 0) ?? 0,
   )
 
 /** How many messages wait at these actors. */
-export const countWaiting = (cells: readonly Cell[]): number =>
-  cells.reduce((sum, cell) => waitingIn(cell).reduce((a, b) => a + b, sum + countHeldMessages(cell)), 0)
+export const countWaitingMessages = (cells: readonly Cell[]): number =>
+  cells.reduce((sum, cell) => queueLengthsOf(cell).reduce((a, b) => a + b, sum + countHeldMessages(cell)), 0)
 
 /** How many messages a router has taken, and not passed on yet. */
 function countHeldMessages(cell: Cell): number {
@@ -79,61 +80,66 @@ function countHeldMessages(cell: Cell): number {
   return (extra?.parked?.count ?? 0) + (count?.(state as never) ?? 0)
 }
 
-export class OwedMessages {
+export class MailboxDrain {
   readonly #cell: Cell
   /** For each queue of `queuesOf`: how many of its first entries must be handled before the actor ends. */
-  #queued = [0, 0, 0, 0]
+  #remainingPerQueue = [0, 0, 0, 0]
   /** How many messages held by a router must be handled before it ends, and how many it held at the last check. */
-  #held = 0
-  #lastHeld = 0
-  /** The turns that a stop waits for have serial numbers above `#firstTurn`, up to `#lastTurn`. */
-  #firstTurn = 0
-  #lastTurn = 0
-  #change: PromiseWithResolvers<void> | undefined = undefined
+  #remainingHeldByRouter = 0
+  #heldAtLastCheck = 0
+  /** The turns that a stop waits for have serial numbers above `#firstTurnSerial`, up to `#lastTurnSerial`. */
+  #firstTurnSerial = 0
+  #lastTurnSerial = 0
+  #nextChange: PromiseWithResolvers<void> | undefined = undefined
   /** A counter that grows whenever fewer messages remain that a stop waits for. */
   progress = 0
   /** Set when the actor stops: how many of the messages that the stop waited for are left unhandled. */
-  #dropped: number | undefined = undefined
+  #unhandledAtStop: number | undefined = undefined
 
   constructor(cell: Cell) {
     this.#cell = cell
   }
-  static of(cell: Cell): OwedMessages {
-    return (cell.ensureExtra().owed ??= new OwedMessages(cell))
+  static of(cell: Cell): MailboxDrain {
+    return (cell.ensureExtra().owed ??= new MailboxDrain(cell))
   }
 
   /** Resolves when the messages that wait now are handled, and then the queued jobs. An open turn is not awaited. */
   async handled(): Promise<void> {
     const cell = this.#cell
-    this.#queued = waitingIn(cell)
-    this.#firstTurn = this.#lastTurn = cell.turns
-    this.#held = this.#lastHeld = countHeldMessages(cell)
-    await this.#until(() => this.#countQueued(4) === 0 && !openTurns(cell).some(turn => this.#isOwed(turn)))
+    this.#remainingPerQueue = queueLengthsOf(cell)
+    this.#firstTurnSerial = this.#lastTurnSerial = cell.turns
+    this.#remainingHeldByRouter = this.#heldAtLastCheck = countHeldMessages(cell)
+    await this.#waitUntil(
+      () => this.#countRemainingQueued(4) === 0 && !openTurns(cell).some(turn => this.#mustWaitForTurn(turn)),
+    )
     // A router may have dequeued the awaited messages only to hold them, so they still count.
-    this.#held = this.#lastHeld = countHeldMessages(cell)
-    await this.#until(() => this.#countHeld() === 0)
+    this.#remainingHeldByRouter = this.#heldAtLastCheck = countHeldMessages(cell)
+    await this.#waitUntil(() => this.#countRemainingHeld() === 0)
     for (const job of cell.extra!.supervisor?.queuedJobs ?? []) {
-      await this.#until(() => job.data.outcome !== undefined)
-      this.#advance()
+      await this.#waitUntil(() => job.data.outcome !== undefined)
+      this.#recordProgress()
     }
   }
   /** True while the turn of a tell is running that a stop must wait for. */
-  get hasOpenTell(): boolean {
+  get hasRunningTell(): boolean {
     return openTurns(this.#cell).some(
       turn =>
-        turn.serial <= this.#lastTurn && (turn.head & ASKED) === 0 && turn.after === undefined && !isOfTimer(turn),
+        turn.serial <= this.#lastTurnSerial &&
+        (turn.head & ASKED) === 0 &&
+        turn.after === undefined &&
+        !isTimerOrWatchTurn(turn),
     )
   }
-  tellsEnded(): Promise<void> {
-    return this.#until(() => !this.hasOpenTell)
+  waitForRunningTells(): Promise<void> {
+    return this.#waitUntil(() => !this.hasRunningTell)
   }
   idle(): Promise<void> {
-    return this.#until(() => !isBusy(this.#cell))
+    return this.#waitUntil(() => !isBusy(this.#cell))
   }
-  async #until(isDone: () => boolean): Promise<void> {
+  async #waitUntil(isDone: () => boolean): Promise<void> {
     const cell = this.#cell
-    while (!isGone(cell) && (cell.status === 'leaving' || !isDone())) {
-      const { promise } = (this.#change ??= Promise.withResolvers())
+    while (!hasStoppedOrMoved(cell) && (cell.status === 'leaving' || !isDone())) {
+      const { promise } = (this.#nextChange ??= Promise.withResolvers())
       cell.extra!.attention = true
       if (cell.extra!.transactions?.isStored === false) cell.extra!.transactions.whenStored(() => this.onChange())
       if (cell.extra!.senderFence?.isHolding === true) cell.extra!.senderFence.afterAll(() => this.onChange())
@@ -143,35 +149,37 @@ export class OwedMessages {
 
   /** Called after the actor's turns, and when its status changes. */
   onChange(): void {
-    this.#change?.resolve()
-    this.#change = undefined
+    this.#nextChange?.resolve()
+    this.#nextChange = undefined
   }
   onTaken(queue: Mailbox): void {
     const at = queuesOf(this.#cell).indexOf(queue)
-    if (this.#queued[at] === 0) return
-    this.#queued[at]!--
-    this.#lastTurn = this.#cell.turns + 1
-    this.#advance()
+    if (this.#remainingPerQueue[at] === 0) return
+    this.#remainingPerQueue[at]!--
+    this.#lastTurnSerial = this.#cell.turns + 1
+    this.#recordProgress()
   }
-  #advance(): void {
+  #recordProgress(): void {
     this.progress++
     this.#cell.core.closeStages.onOwedMessageTaken()
   }
   /** Called before the actor's queues are emptied. */
   onStopping(): void {
-    this.#dropped = this.unhandled
+    this.#unhandledAtStop = this.unhandled
   }
 
   /** How many of the messages that a stop waits for have not begun. An ask whose caller has given up does not count. */
   get unhandled(): number {
     const cell = this.#cell
-    if (isGone(cell)) return this.#dropped ?? 0
-    let count = this.#countQueued(2) + this.#countHeld() + openTurns(cell).filter(isUnroutedTell).length
+    if (hasStoppedOrMoved(cell)) return this.#unhandledAtStop ?? 0
+    let count =
+      this.#countRemainingQueued(2) + this.#countRemainingHeld() + openTurns(cell).filter(isUnroutedTell).length
     const isExpired = (ask: Asker): boolean => ask.settled || ask.until <= cell.core.platform.now()
     for (const [at, queue] of queuesOf(cell).slice(0, 2).entries()) {
       if (!queue?.asks) continue
       queue.some((_, from, index) => {
-        if (index < this.#queued[at]! && from !== undefined && !(from instanceof Address) && isExpired(from)) count--
+        if (index < this.#remainingPerQueue[at]! && from !== undefined && !(from instanceof Address) && isExpired(from))
+          count--
         return false
       })
     }
@@ -179,22 +187,27 @@ export class OwedMessages {
   }
 
   /** Counts the awaited messages in the first `queues` queues. Some may have left without a turn, as in an overflow. */
-  #countQueued(queues: number): number {
-    this.#queued = queuesOf(this.#cell).map((queue, at) => Math.min(this.#queued[at]!, queue?.count ?? 0))
-    return this.#queued.slice(0, queues).reduce((sum, count) => sum + count)
+  #countRemainingQueued(queues: number): number {
+    this.#remainingPerQueue = queuesOf(this.#cell).map((queue, at) =>
+      Math.min(this.#remainingPerQueue[at]!, queue?.count ?? 0),
+    )
+    return this.#remainingPerQueue.slice(0, queues).reduce((sum, count) => sum + count)
   }
   /** Counts the awaited messages that a router still holds. It passes on the oldest first, so those leave first. */
-  #countHeld(): number {
+  #countRemainingHeld(): number {
     const held = countHeldMessages(this.#cell)
-    const passed = Math.min(this.#held, Math.max(0, this.#lastHeld - held))
-    this.#lastHeld = held
-    if (passed > 0) this.#advance()
-    return (this.#held -= passed)
+    const passed = Math.min(this.#remainingHeldByRouter, Math.max(0, this.#heldAtLastCheck - held))
+    this.#heldAtLastCheck = held
+    if (passed > 0) this.#recordProgress()
+    return (this.#remainingHeldByRouter -= passed)
   }
-  #isOwed(turn: Turn): boolean {
-    return turn.serial <= this.#lastTurn && (turn.serial > this.#firstTurn || isUnroutedTell(turn))
+  #mustWaitForTurn(turn: Turn): boolean {
+    return turn.serial <= this.#lastTurnSerial && (turn.serial > this.#firstTurnSerial || isUnroutedTell(turn))
   }
 }
 
 const isUnroutedTell = (turn: Turn): boolean =>
-  isRouter(turn.cell) && (turn.head & ASKED) === 0 && (turn.fate ?? turn.after) === undefined && !isOfTimer(turn)
+  isRouter(turn.cell) &&
+  (turn.head & ASKED) === 0 &&
+  (turn.fate ?? turn.after) === undefined &&
+  !isTimerOrWatchTurn(turn)

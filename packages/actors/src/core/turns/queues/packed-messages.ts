@@ -11,7 +11,7 @@ import { Parcel } from '../../frames/frame.ts'
 import { MANY_ARGUMENTS, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../../frames/message.ts'
 import type { MessageBudget } from '../../message-budget.ts'
 import { PackedQueue, type PackedRecord } from '../../packed-queue.ts'
-import { type Borrowed, type FrameCodec, type Packed, SHARES } from '../../platform.ts'
+import { type BorrowedEncoding, type FrameCodec, type Packed, SHARES } from '../../platform.ts'
 import { objectsIn } from '../../values/objects-in.ts'
 import { serializerKey } from '../../values/sendable.ts'
 
@@ -20,11 +20,11 @@ export interface ArgumentPacker {
   readonly codec: Pick<FrameCodec, 'borrow' | 'borrowShort' | 'writeFlat' | 'readFlat'>
 }
 
-const MAX_PACKED_BYTES = 2 ** 28
-const HAS_ARGUMENTS = ONE_ARGUMENT | MANY_ARGUMENTS
+const MAX_PACKED_MESSAGE_BYTES = 2 ** 28
+const ARGUMENT_FLAGS_MASK = ONE_ARGUMENT | MANY_ARGUMENTS
 
 /** This thread's scratch buffer for encoding a flat record, the commonest argument and the fastest to encode. */
-const flat: Packed = { bytes: new Uint8Array(64 * 1024), start: 0, end: 0 }
+const flatRecordScratch: Packed = { bytes: new Uint8Array(64 * 1024), start: 0, end: 0 }
 
 class Message {
   readonly head: number
@@ -62,29 +62,29 @@ export class PackedMessages {
     const { lastObject } = queue
     // Each frame brings an address of its own for the same sender.
     if (from instanceof Address && lastObject instanceof Address && from.equals(lastObject)) from = lastObject
-    if ((head & HAS_ARGUMENTS) === 0) return queue.push(undefined, from, head, bytes)
+    if ((head & ARGUMENT_FLAGS_MASK) === 0) return queue.push(undefined, from, head, bytes)
     if ((head & (ONE_ARGUMENT | PARCEL | TIMED)) === ONE_ARGUMENT && isPlainObject(argument)) {
-      flat.end = this.#packer.codec.writeFlat(argument, flat.bytes, 0)
-      if (flat.end >= 0) return queue.push(flat, from, head | UNBOUND, bytes)
+      flatRecordScratch.end = this.#packer.codec.writeFlat(argument, flatRecordScratch.bytes, 0)
+      if (flatRecordScratch.end >= 0) return queue.push(flatRecordScratch, from, head | UNBOUND, bytes)
     }
-    const body = bytes < MAX_PACKED_BYTES ? this.#encode(head, argument) : undefined
+    const body = bytes < MAX_PACKED_MESSAGE_BYTES ? this.#encode(head, argument) : undefined
     // Only the argument itself keeps `shared` bytes alive.
     if (body === undefined || body.bytes[body.start] === SHARES) {
-      this.#budget.addHeap(bytes)
+      this.#budget.addHeapBytes(bytes)
       return queue.push(undefined, new Message(head, from, argument, bytes))
     }
     queue.push(body, from, (head | PARCEL) & ~UNBOUND, bytes)
     if (body instanceof Parcel && body.ownsBytes) free(body.bytes)
     else if (body !== argument && body.end - body.start >= MIN_FREED_BYTES) release(body.bytes)
   }
-  #encode(head: number, argument: unknown): Borrowed | undefined {
+  #encode(head: number, argument: unknown): BorrowedEncoding | undefined {
     if ((head & PARCEL) !== 0) return argument as Parcel
     if ((head & TIMED) !== 0) return undefined
     const { codec } = this.#packer
     try {
       const short = (head & MANY_ARGUMENTS) === 0 ? undefined : codec.borrowShort?.(argument as unknown[])
       if (short !== undefined) return short
-      return (head & UNBOUND) === 0 && hasInstances(argument) ? undefined : codec.borrow(argument, true)
+      return (head & UNBOUND) === 0 && hasClassInstances(argument) ? undefined : codec.borrow(argument, true)
     } catch {
       return undefined // The message has been accepted, so it stays as it is.
     }
@@ -93,7 +93,7 @@ export class PackedMessages {
   /** Takes the oldest message. There must be one. */
   shift(): Message {
     const record = this.#queue.shift()
-    if (record.object instanceof Message) this.#budget.addHeap(-record.object.bytes)
+    if (record.object instanceof Message) this.#budget.addHeapBytes(-record.object.bytes)
     return this.#messageOf(record)
   }
   *[Symbol.iterator](): Generator<Message> {
@@ -110,7 +110,7 @@ const isPlainObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
 /** True if a value holds an instance of a class other than a ref. An error may hold one in its `cause`. */
-function hasInstances(value: unknown): boolean {
+function hasClassInstances(value: unknown): boolean {
   if (typeof value !== 'object') return false
   for (const object of objectsIn(value)) {
     if (object === null || object instanceof ActorRef || object instanceof KeyedRefs) continue

@@ -128,7 +128,7 @@ export class Scheduler {
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
   /** Runs `send`. The actors that it wakes go to the front of the queue. */
-  runFirst(send: () => void): void {
+  runWithWakePriority(send: () => void): void {
     const { count } = this.#queue
     send()
     for (let woken = this.#queue.count - count; woken > 0; woken--) this.#queue.rotate()
