@@ -348,7 +348,7 @@ export class SimCluster {
     const { disks, onStart } = this.#options
     if (node.status !== 'runs') return
     onStart?.(node.world)
-    if (disks === 'from the start' || this.scheduler.disks.byPath.size > 0) await node.startDataHosts()
+    if (disks === 'from the start' || this.scheduler.disks.diskByPath.size > 0) await node.startDataHosts()
   }
   async #join(node: SimNode): Promise<SimNode> {
     node.status = 'joining'
