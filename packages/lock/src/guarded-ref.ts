@@ -48,7 +48,7 @@ export function guardedRef<B>(ref: Ref<B>, lock: GuardingLock, limits: AskOption
   }
   return sendable(guarded, () => [ref as never, lock, limits]) as unknown as Ref<Unfenced<B>>
 }
-/** Release 0.8.0 sent and stored options that it had not checked, and that `with` would refuse. */
+/** Rebuilds a guarded ref without validating its options, as release 0.8.0 sent and stored some that `with` refuses. */
 function restoreGuardedRef<B>(
   ref: Ref<B>,
   lock: GuardingLock,

@@ -28,7 +28,7 @@ export function quorumsOf(members: readonly string[], sizes: QuorumSizes = {}): 
   return resolveQuorums(members, sizes)
 }
 
-/** `quorumsOf` for the sizes of a stored group, which may have a misspelt name that an earlier release let pass. */
+/** Returns a group's quorums without checking option names, as an earlier release may have stored a misspelt one. */
 export function resolveQuorums(members: readonly string[], sizes: QuorumSizes = {}): Quorums {
   const count = members.length
   if (count === 0) throw new PaxosError('bad-members', 'consensus needs one acceptor at least')

@@ -10,7 +10,7 @@ import { MEMBERS } from './hosting/replica-client.ts'
 import type { GroupReport } from './hosting/group-status.ts'
 import type { GroupSupervisor } from './hosting/group-supervisor.ts'
 
-/** A report takes several rounds of queries, each of which waits for slow nodes. */
+/** The deadline for inspecting a replica group. That takes several rounds of queries, which wait for slow nodes. */
 const INSPECT_DEADLINE_MS = 30_000
 
 /** Shows and changes the replicas of a group. Nodes are given by their names. */

@@ -23,9 +23,9 @@ const OPTION_TYPE_TEXTS = {
   count: 'a whole number, 1 or more',
 }
 
-/** A kind of value, or a list of the valid values. Each kind of number allows Infinity. */
+/** What an option accepts: a type of value, or a list of the valid values. Each numeric type allows Infinity. */
 type OptionRule = keyof typeof OPTION_TYPE_TEXTS | readonly unknown[]
-/** A rule for each option. Inherited rules apply too, but messages do not list them. */
+/** A validation rule for each option. Rules on the prototype apply too, but error messages do not list them. */
 export type OptionRules<Options> = { readonly [Name in Exclude<keyof Options, `~${string}`>]-?: OptionRule }
 
 /**
@@ -100,7 +100,7 @@ function unknownOption(call: string, name: string, known: readonly string[]): In
   return new InvalidCall(`${call}: there is no option '${name}'${hint}; there are ${known.join(', ') || 'none'}`)
 }
 
-/** Returns the known name that is the fewest edits away, unless more than half of it would have to change. */
+/** Returns the option name closest to a misspelt one, unless more than half of it would have to change. */
 function nearestKnownName(name: string, known: readonly string[]): string | undefined {
   const candidates = known.flatMap(other => {
     const [a, b] = [name.toLowerCase(), other.toLowerCase()]

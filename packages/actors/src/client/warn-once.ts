@@ -3,7 +3,7 @@
 const MAX_WARNINGS = 100
 const printedWarnings = new Set<string>()
 
-/** For a mistake in a program's declarations, which belong to no system that could log it. */
+/** Prints a warning once on the console. For mistakes in declarations, where no system exists to log them. */
 export function warnOnce(text: string): void {
   if (printedWarnings.has(text) || printedWarnings.size >= MAX_WARNINGS) return
   printedWarnings.add(text)

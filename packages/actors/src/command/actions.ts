@@ -306,7 +306,7 @@ export const ACTIONS: readonly Command[] = [
     options: { partial: { help: 'save the rest, even if a node with data is down' } },
     input: call => ({
       folder: call.isLocal ? resolve(call.output.terminal.cwd, call.args[0]!) : call.args[0]!,
-      // a node of 0.8.0 refuses this field
+      // a node of release 0.8.0 rejects the field `partial`, so send it only if it is set
       ...(call.flag('partial') && { partial: true }),
     }),
     question: ({ folder }) => `Write a backup into ${folder}, on the machine of the node that answers?`,

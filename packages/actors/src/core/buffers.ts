@@ -11,7 +11,7 @@
 
 /** Smaller buffers are left to the garbage collector. */
 export const MIN_FREED_BYTES = 32 * 1024
-/** Up to this many bytes, a loop copies faster than `set`. */
+/** Up to this many bytes, a loop copies faster than `Uint8Array.prototype.set`. */
 export const MAX_LOOP_COPY_BYTES = 64
 /** Below this many bytes, `set` is faster than a call into Node.js. */
 const MIN_NATIVE_COPY_BYTES = 256

@@ -6,11 +6,11 @@
 // - A published sum lags by less than one step, so a message costs no atomic operation.
 // - The budget only counts. No queue drops a message because of it.
 
-/** From this share of the budget on, actors with a backlog get no further messages. The rest is kept for all others. */
+/** From this share of the message memory on, sends to actors with a backlog are refused. The rest is for others. */
 export const BACKPRESSURE_BUDGET_SHARE = 0.8
-/** Messages that cannot be packed may take this share of a thread's heap. That counts as the whole budget. */
+/** Messages that cannot be serialized may take this share of a thread's heap. Reaching it counts as a full budget. */
 const MAX_MESSAGE_HEAP_SHARE = 1 / 4
-/** Messages are packed once they take this many bytes of a thread's heap, or this share of it or of the budget. */
+/** Mailboxes serialize their messages once those take this many bytes, or this share of the heap or of the budget. */
 const HEAP_USE_BEFORE_PACKING = { bytes: 64 * 2 ** 20, share: 1 / 16 }
 const MAX_UNPUBLISHED_USAGE = { bytes: 256 * 1024, share: 1 / 512 }
 
@@ -18,15 +18,15 @@ const KIB = 1024
 const PER_MILLE = 1000
 const MAX_THREAD_IDS = 4096
 const BACKLOG_MARK_SLOTS = 4096
-/** The bits of a backlog mark that identify its actor among those with the same slot. 0 if several share the slot. */
+/** The bits of a shared backlog entry that tell apart the actors hashed to its slot. They are 0 if several use it. */
 const MARK_ACTOR_TAG_MASK = ~0xffff
 /** Stored in place of a thread's used KiB once the thread has ended, so that it can publish nothing more. */
 const THREAD_ENDED_SENTINEL = -1
 
-/** The levels of an actor's backpressure. It feeds a backlog if it has called an actor that has or feeds one. */
+/** An actor's backpressure level. FEEDS_BACKLOG: it has sent to an actor that has a backlog, directly or indirectly. */
 export const [NO_BACKLOG, FEEDS_BACKLOG, HAS_BACKLOG] = [0, 1, 2]
 
-// The shared words. A mark holds a tag, a pressure times MAX_THREAD_IDS, and the id of the thread that has set it.
+// The shared memory's layout, in 32-bit words. A backlog mark holds an actor's tag, its level and the marking thread.
 export const NEARLY_FULL_FLAG_INDEX = 0
 const THREAD_COUNT_INDEX = 1
 const LIMIT_KIB_INDEX = 2
@@ -35,13 +35,13 @@ const [USED_KIB, HEAP_PER_MILLE, MARK_COUNT, THREAD_WORDS] = [0, 1, 2, 3]
 const BACKLOG_MARKS_OFFSET = THREAD_USAGE_OFFSET + MAX_THREAD_IDS * THREAD_WORDS
 
 export class MessageBudget {
-  /** A sender reads `words[NEARLY_FULL_FLAG_INDEX]`, and looks further only if that is set. */
+  /** The budget's shared memory. A sender reads its nearly-full flag, and does further checks only if that is set. */
   readonly words: Int32Array
-  /** This thread's bytes on the heap. Whoever takes them above `high` or below `low` must call `publish`. */
+  /** The heap bytes of this thread's queued messages. Code that takes them past `high` or `low` must call `publish`. */
   heap = 0
   high = 0
   low = 0
-  /** Mailboxes pack their backlogs while `heap` is above this. */
+  /** While queued messages take more heap bytes than this, mailboxes serialize their backlogs outside the heap. */
   packAboveHeapBytes = Infinity
   readonly #thread: number
   #packedBytes = 0
@@ -58,7 +58,7 @@ export class MessageBudget {
     return new SharedArrayBuffer(4 * (BACKLOG_MARKS_OFFSET + BACKLOG_MARK_SLOTS))
   }
 
-  /** Sets the budget of the process, and the size of this thread's heap. */
+  /** Sets the process's memory limit for waiting messages, and the size of this thread's heap. */
   open(bytes: number, heapBytes = Infinity): void {
     Atomics.store(this.words, LIMIT_KIB_INDEX, Math.min(Math.ceil(bytes / KIB), 2 ** 31 - 1))
     this.#heapLimitBytes = MAX_MESSAGE_HEAP_SHARE * heapBytes
@@ -97,7 +97,7 @@ export class MessageBudget {
     this.updateUsedShare()
   }
 
-  /** Returns the used share of the budget. It also corrects NEARLY_FULL_FLAG_INDEX, which threads may write in any order. */
+  /** Returns the used share of the message memory, and corrects the nearly-full flag, which threads race to write. */
   updateUsedShare(): number {
     const { words } = this
     let kib = 0
@@ -115,7 +115,7 @@ export class MessageBudget {
     return share
   }
 
-  /** Shows all threads the pressure of an actor of this one, or of a key that it routes. `id` is a hash of these. */
+  /** Publishes the backpressure level of a local actor, or of a key it routes, to all threads. `id` is their hash. */
   mark(id: number, pressure: number): void {
     const at = backlogMarkIndexOf(id)
     const mark = Atomics.load(this.words, at)
@@ -137,8 +137,7 @@ export class MessageBudget {
     return hasEnded ? NO_BACKLOG : Math.floor(mark / MAX_THREAD_IDS)
   }
   /**
-   * True if other nodes must hold back their messages for a thread of this process. They cannot see single actors'
-   * backlogs.
+   * True if other nodes must pause all messages to a thread of this process. They cannot see which actors are behind.
    */
   mustPauseRemoteSendsTo(thread: number): boolean {
     if (this.words[NEARLY_FULL_FLAG_INDEX] === 0) return false

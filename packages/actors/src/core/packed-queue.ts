@@ -11,10 +11,10 @@ import type { MessageBudget } from './message-budget.ts'
 import type { Packed } from './platform.ts'
 
 const [LENGTH, TAG, SIZE, OBJECT, HEADER_WORDS] = [0, 1, 2, 3, 4]
-/** Buffers double between these sizes, since a thread may have very many short queues. */
+/** Each chunk of a queue doubles in size between these limits, as a thread may have very many short queues. */
 const MIN_CHUNK_BYTES = 1024
 const MAX_CHUNK_BYTES = 64 * 1024
-/** The heap that the objects of a chunk take, and that a record's object is assumed to. */
+/** The estimated heap overhead of one chunk, and of one object that a record refers to. */
 const CHUNK_HEAP_BYTES = 400
 const OBJECT_HEAP_BYTES = 64
 
@@ -55,11 +55,11 @@ export class PackedQueue<T> {
     this.#budget = budget
   }
 
-  /** The object of the newest record that has one in the current buffer. */
+  /** The object most recently stored with a record in the queue's last chunk. */
   get lastObject(): T | undefined {
     return this.#lastChunk?.objects.at(-1)
   }
-  /** Adds a record with a copy of `body`. Its length, `tag` and `size` must fit into 31 bits. */
+  /** Appends a record with a copy of `body`. The body's length, `tag` and `size` must each fit into 31 bits. */
   push(body: Readonly<Packed> | undefined, object: T | undefined, tag = 0, size = 0): void {
     const length = body === undefined ? 0 : body.end - body.start
     const chunk = this.#chunkWithRoomFor(recordWordsFor(length))
@@ -83,7 +83,7 @@ export class PackedQueue<T> {
     const last = this.#lastChunk
     if (last !== undefined && last.written + words <= last.words.length) return last
     const usual = Math.min(MAX_CHUNK_BYTES, last === undefined ? MIN_CHUNK_BYTES : 2 * last.bytes.length)
-    // A whole number of such records fits, so that large ones of one size leave no gap.
+    // Size the chunk as a multiple of this record, so that large records of one size leave no unused space.
     const chunk = new Chunk<T>(4 * words * Math.max(1, Math.floor(usual / (4 * words))))
     this.#budget?.addHeapBytes(CHUNK_HEAP_BYTES)
     if (last === undefined) this.#firstChunk = chunk

@@ -14,10 +14,10 @@ export interface MailboxSize {
   readonly bytes: number
 }
 
-/** The default for whichever limit a program leaves out of the option `mailbox`. */
+/** The limits that apply if a program sets the option `mailbox`, but leaves out `capacity` or `bytes`. */
 const DEFAULT_MAILBOX_LIMITS: MailboxSize = { capacity: 2 ** 21, bytes: 128 * 2 ** 20 }
 
-/** Returns the limits for a `mailbox` option. `inherited` are those without it. */
+/** Returns a mailbox's limits from its `mailbox` option. `inherited` applies if the option sets none. */
 export function mailboxSizeOf(inherited: MailboxSize, rules: Partial<MailboxSize> = {}): MailboxSize {
   const isSet = Object.values<unknown>(rules).some(value => value !== undefined)
   const isUnlimited = inherited.capacity === Infinity && inherited.bytes === Infinity

@@ -6,7 +6,7 @@ import { makeDirectory, NodeDisk } from './node-disk.ts'
 import { simulatedFolders } from './simulated-folders.ts'
 import { Store, type StoreOptions } from './store.ts'
 
-/** A simulated disk copies a file at each write, so its files are small. */
+/** Small segment files for a store in a simulation, as the simulated disk copies a whole file at each write. */
 const SIMULATED_STORE_OPTIONS: StoreOptions = { segment: 32_768 }
 
 /** The constructor of `Store`, or of a subclass that interprets the stored data. */

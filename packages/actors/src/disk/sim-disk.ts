@@ -14,7 +14,7 @@ interface FileWrite {
   readonly bytes: Uint8Array
 }
 class SimFile {
-  /** The content that survives a power cut. Parts of `unsynced` may survive too. */
+  /** The file content that survives a simulated power cut. Parts of the `unsynced` writes may survive too. */
   synced: Uint8Array = new Uint8Array()
   unsynced: FileWrite[] = []
   now: Uint8Array = new Uint8Array()
@@ -31,15 +31,15 @@ class SimFile {
 
 export class SimDisk implements Disk {
   readonly #random: Random
-  /** Schedules the callback of a write. */
+  /** Schedules the completion callback of a simulated write. */
   later: (run: () => void) => void
   randomBytes?: (size: number) => Buffer
   protected files: Map<string, SimFile> = new Map<string, SimFile>()
   #removedFiles = new Map<string, SimFile>()
   #incarnation = 0
-  /** The most bytes that all files together may have. */
+  /** The size of the simulated disk: the most bytes that all its files together may have. */
   capacity: number = Infinity
-  /** While true, syncs fail. */
+  /** While true, each sync of the simulated disk fails. */
   isFailing = false
   /** While true, a write becomes readable only later, as a large one does on a real disk. */
   isSlow = false
@@ -73,7 +73,7 @@ export class SimDisk implements Disk {
     const write: DiskFile['write'] = (chunks, at, isSynced, done) => {
       if (life !== this.#incarnation) return
       const error = this.#write(file, Buffer.concat(chunks), at)
-      // A real disk may report at once that it is full.
+      // Report a full disk synchronously half of the time, as a real disk may.
       if (error !== undefined && this.#random.unit() < 0.5) return done(error)
       this.later(() => {
         if (life !== this.#incarnation) return
@@ -118,7 +118,7 @@ export class SimDisk implements Disk {
     this.#removedFiles.clear()
   }
 
-  /** Ends the use of all open files. A power cut also loses unsynced data. */
+  /** Simulates a crash, after which all open files are unusable. A power cut also loses unsynced data. */
   crash(isPowerCut: boolean): void {
     this.#incarnation++
     if (!isPowerCut) return
@@ -145,7 +145,7 @@ export class SimDisk implements Disk {
   copy(): ReadonlyMap<string, Uint8Array> {
     return new Map([...this.files].map(([name, { synced }]) => [name, synced]))
   }
-  /** Replaces all files with those of `copy`. No store may have the disk open. */
+  /** Replaces all files of the simulated disk with those from an earlier `copy()`. No store may have the disk open. */
   restore(copy: ReadonlyMap<string, Uint8Array>): void {
     this.#removedFiles.clear()
     this.files = new Map(

@@ -44,7 +44,7 @@ interface State {
   isUsed: boolean
 }
 
-/** The `path` of an omitted store in PostgreSQL. */
+/** The `path` by which a backup's list of omitted parts names a PostgreSQL store. */
 export const OMITTED_POSTGRES_PATH = 'PostgreSQL'
 const CHUNK_BYTES = 2 ** 20
 const DEADLINE_MS = 60_000
@@ -112,7 +112,7 @@ export async function copyDataDirs(by: Sends, folder: string, except: readonly s
   }
 }
 
-/** True if an omitted path has data of actors. A node that is not up has none once it is decommissioned. */
+/** True if a part that a backup omits holds data of actors. A missing node holds none once it is decommissioned. */
 export async function hasActorData(by: Sends, { path, why }: DataCopy['omitted'][number]): Promise<boolean> {
   if (why === FOREIGN_FILE_REASON || why === NO_STORE_PACKAGE_REASON) return false
   if (!why.startsWith('this node is ')) return true

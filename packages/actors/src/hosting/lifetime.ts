@@ -36,7 +36,7 @@ export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
   return core.calls.stopIfIdle((ref as unknown as ActorRef).address, cell)
 }
 
-/** Records whether the calls for a key go to another node. If so, its actor here can be idle although it has timers. */
+/** Records whether another node serves a key. If so, the key's local actor can be passivated although it has timers. */
 export function setServedElsewhere(ctx: Sends, ref: AnyRef, isElsewhere: boolean): void {
   const { core } = receiver(ctx)
   const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
@@ -78,7 +78,7 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
   return true
 }
 
-/** Like `ctx.stop()`, for an idle actor. It warns of the watches and children that a message has asked for. */
+/** Stops an idle actor like `ctx.stop()`, and warns if that ends watches or children that its handlers have created. */
 export function stopAsIdle(ctx: Sends): void {
   warnOfDropped(receiver(ctx).cell!, WAS_IDLE)
   ;(ctx as unknown as Context).stop()

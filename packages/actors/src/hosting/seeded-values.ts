@@ -5,7 +5,7 @@
 // - No value tells anything about the seed or another value.
 import type { ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
 
-/** The clock gains 1 ms for this many reads, so that a loop that waits for the next millisecond ends. */
+/** The replayed clock advances 1 ms for this many reads, so that a loop that waits for the next millisecond ends. */
 const CLOCK_READS_PER_MS = 10_000
 /** The number of hexadecimal digits that fill the 52 bits of a double's fraction. */
 const FRACTION_HEX_DIGITS = 13
@@ -18,7 +18,7 @@ export class SeededValues implements ReplayedValues {
   #randomNumberCount = 0
   #uuidCount = 0
 
-  /** `seed` is called only if the turn draws a number or an id. */
+  /** Creates the replayed values of one turn. `seed` is called only if the turn draws a random number or a UUID. */
   constructor(globals: ReplayedGlobals, time: number, seed: () => string) {
     this.#globals = globals
     this.#time = time
@@ -34,7 +34,7 @@ export class SeededValues implements ReplayedValues {
     return Number.parseInt(digits.slice(0, FRACTION_HEX_DIGITS), 16) / 16 ** FRACTION_HEX_DIGITS
   }
 
-  /** A UUID of version 4. */
+  /** Returns a version 4 UUID that follows from the seed, and so is the same in each replay. */
   uuid(): string {
     const digits = this.#globals.hash(`${this.#seed()} id ${this.#uuidCount++}`)
     const variant = '89ab'[Number.parseInt(digits.at(-1)!, 16) % 4]!

@@ -10,18 +10,18 @@ import { receiver, type Sends } from './host.ts'
 
 const STORE_ANSWER_TIMEOUT_MS = 500
 
-/** Returns undefined if no other process can have this one's store. Otherwise call it every second. */
+/** Asks the store if this process may start the singleton; call it each second. Undefined for a private store. */
 export function querySingletonLock(by: Sends, name: string): Promise<SingletonLockStatus | undefined> | undefined {
   const { core } = receiver(by)
   const { store, node } = core.platform
   if (store === undefined || store.isExclusive === true) return undefined
   if (store.isInDataDir && (node !== undefined || !exists(store.file!))) return undefined
-  // The store's health reports a failure.
+  // Ignore a failed call here, as the store's health status reports it.
   const answer = store.call('singleton', [name]).catch(() => undefined) as Promise<SingletonLockStatus | undefined>
   return withTimeout(core, STORE_ANSWER_TIMEOUT_MS, answer)
 }
 
-/** True if even a call must not start the singleton without the lock. Stored state alone is safe under its key's lock. */
+/** True if the singleton must not start without its lock, even for a call. Stored state has its key's lock. */
 export function needsSingletonLock(by: Sends, behavior: AnyBehavior, name: string): boolean {
   const host = (behavior as unknown as BehaviorValue)[persistence]
   if (host !== undefined && host.usersBehavior()?.started === undefined) return false

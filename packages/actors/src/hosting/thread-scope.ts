@@ -1,4 +1,4 @@
-// The scope of code outside of actors. The core creates it, as importing its class would add half the core to the entry.
+// The scope for spawns and asks outside of actors. The core creates it, so that the package's entry need not load it.
 import type { ContextThread } from '../core/context/thread.ts'
 import type { Sends } from './host.ts'
 

@@ -8,7 +8,7 @@ import { nativeOf } from '../core/values/natives.ts'
 import { serializerOf } from '../core/values/sendable.ts'
 import { receiver, type Sends } from './host.ts'
 
-/** The tag of `endSerializer`. Importing that would add all code for channels to the package's entry. */
+/** The serialization tag of channel ends. It is repeated here, so the package's entry need not load channel code. */
 const CHANNEL_TAG = 'channel'
 
 /**

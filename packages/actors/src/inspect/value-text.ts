@@ -23,7 +23,7 @@ export function valueText(value: unknown, maxChars: number): ValueText {
   return { text: text.slice(0, maxChars).toWellFormed(), truncated: text.length > maxChars || writer.isCut }
 }
 
-/** A stored value that only the user's program can rebuild. It is written as `name(content)`. */
+/** A placeholder for a stored value that only the user's program can decode. It is displayed as `name(content)`. */
 class StoredValuePlaceholder {
   readonly name: string
   readonly content: unknown
@@ -33,7 +33,7 @@ class StoredValuePlaceholder {
     this.content = content
   }
 }
-/** Reads stored JSON into a value for `valueText`, which then shows none of the store's tags. */
+/** Decodes stored JSON for display, so that an operator sees values and not the store's type tags. */
 export const decodeStoredJson = (json: string): unknown =>
   decodeForDisplay(json, (name, content) => new StoredValuePlaceholder(name, content))
 

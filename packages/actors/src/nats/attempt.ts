@@ -62,14 +62,14 @@ export class Attempt {
     const cell = this.#ctx[scopeOwner]()
     const emitted = cell.extra?.feed?.count(turn) ?? 0
     const rules = this.#inner.options?.[this.#handler]
-    // A replica does not retry an event, so it needs no copy of the state.
+    // A replicated reader never retries an event, so it needs no copy of the state to roll back to.
     const restore = synchronous || rules?.idempotent || rules?.readonly ? undefined : this.#copyState()
     return () => {
       cell.extra?.feed?.discard(turn, emitted)
       restore?.()
     }
   }
-  /** Copies the state. Returns a function that restores the copy, or throws why it cannot. */
+  /** Copies the reader's state. Returns a function that restores the copy, or that throws if no copy could be made. */
   #copyState(): () => void {
     const [inner, ctx, cell] = [this.#inner, inside(this.#ctx), this.#ctx[scopeOwner]()]
     const copy = <T>(value: T): T => cell.core.copyFor(value, cell) as T

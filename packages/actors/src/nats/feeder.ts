@@ -56,7 +56,7 @@ export interface EventFailureWire {
   readonly number: string
   readonly error: string
   readonly event: Uint8Array
-  /** True if the event must not be retried: its handler has refused it, is a replica's, or cannot be taken back. */
+  /** True if the event must not be retried: its handler has refused it, is replicated, or cannot be rolled back. */
   readonly isFinal: boolean
 }
 /** The record of an event in the stream of unhandled events. It is stored, so the names are fixed. */
@@ -121,7 +121,7 @@ export class Feeder {
   #previousGeneration = 0
   #failing = ''
   #tries = 0
-  /** Set while an event is retried. An operator aborts this controller to have the event set aside. */
+  /** Set while a failed event is being retried. An operator's request to skip the event aborts this controller. */
   #retryAbort: AbortController | undefined = undefined
   /** Why the last attempt to read or handle an event has failed, until one succeeds. */
   #obstacle: string | null = null
@@ -165,7 +165,7 @@ export class Feeder {
       ...(this.#retryAbort !== undefined && { failing: { reader, number: this.#failing } }),
     }
   }
-  /** Gives up the retries of an event, if that is the one which holds up the reader with this label. */
+  /** Stops retrying the event `number` and records it as unhandled, if that event is what blocks the named reader. */
   setAside(reader: string, number: string): void {
     if (reader === displayActor(this.#reader.id) && number === this.#failing) this.#retryAbort?.abort()
   }

@@ -305,7 +305,7 @@ const clusters = behavior(import.meta, {
   },
   stopping: ctx => ctx.state.way?.close(),
 })
-/** Sets the turn's message aside while the queue of tells to its actor is full, and returns true if it has. */
+/** Parks the current message while the queue of tells to its remote actor is full. Returns true if it has done so. */
 function tryParkWhileQueueFull(ctx: Sends, actor: string, queue: TellQueue | undefined): boolean {
   const gate = keyGate(ctx, GROUP)
   if (gate.tryQueueBehindSpilled(ctx, actor)) return true

@@ -30,7 +30,7 @@ const PAYLOAD_RESERVE_BYTES = 16 * 1024
  * JetStream domain, where a message may pass through a server with a smaller `max_payload`.
  */
 const BATCH_BYTES = { local: 256 * 1024, domain: 32 * 1024 } as const
-/** The replicas of a new stream on a cluster of servers. */
+/** How many replicas a new JetStream stream gets on a cluster of NATS servers. */
 const STREAM_REPLICA_COUNT = 3
 /** JetStream's error codes for "no suitable peers", "insufficient resources" and "not clustered". */
 const TOO_FEW_SERVERS_CODES: ReadonlySet<unknown> = new Set([10_005, 10_023, 10_074])
@@ -240,7 +240,7 @@ export class Streams {
     this.#known.set(name, maxMessage)
     return maxMessage
   }
-  /** A cluster that has too few servers for the replicas keeps one copy. */
+  /** Creates a JetStream stream. If the NATS cluster has too few servers for its replicas, it gets a single copy. */
   async #create(name: string, subjects: string[]): Promise<StreamInfo> {
     const add = (num_replicas: number): Promise<StreamInfo> =>
       this.#request(() => this.#manager.streams.add({ name, subjects, num_replicas }))

@@ -45,7 +45,7 @@ export class TellQueue {
     ;({ promise: this.drained, resolve: this.#onDrained } = Promise.withResolvers<void>())
   }
 
-  /** True if further tells should wait elsewhere, as each takes much memory here. */
+  /** True if the queue is so long that further tells should be parked instead, as each takes much memory here. */
   get isFull(): boolean {
     return this.#queued.length >= MAX_QUEUED_TELLS
   }

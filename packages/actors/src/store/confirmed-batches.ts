@@ -5,7 +5,7 @@ import type { StateStore, StoreBatch } from './contract.ts'
 import { MAX_WRITER_IDLE_MS } from './writers.ts'
 
 export class ConfirmedBatches {
-  /** The latest confirmed batch of each writer. */
+  /** For each writer: its latest batch that the store has confirmed as committed. */
   readonly #latestBatchByWriter = new Map<string, Pick<StoreBatch, 'number' | 'now'>>()
 
   add({ writer, number, now }: StoreBatch): void {
@@ -19,7 +19,7 @@ export class ConfirmedBatches {
    * Resolves with true if the store has lost a confirmed batch. It checks with an empty batch, which is not recorded.
    */
   async hasStoreLostBatch(store: StateStore, now: number): Promise<boolean> {
-    // The store forgets idle writers.
+    // The store forgets writers that have been idle for long, so their batches can no longer be checked.
     for (const [writer, batch] of this.#latestBatchByWriter)
       if (now - batch.now > MAX_WRITER_IDLE_MS) this.#latestBatchByWriter.delete(writer)
     if (this.#latestBatchByWriter.size === 0) return false

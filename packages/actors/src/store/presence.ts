@@ -52,7 +52,7 @@ export interface PresenceDeps {
   readonly process: LocalProcess
   readonly clock: StoreClock
   readonly renew: ProcessTables['renew']
-  /** Gets each new view's mode. The next renewal waits for it. */
+  /** Called after each lease renewal with whether this process is alone on the store. The next renewal waits for it. */
   onMode?(mode: PresenceView['mode']): Promise<void>
   /** Gets the number of other processes after each renewal, unless this process is waiting. */
   onOthers(count: number): void
@@ -139,7 +139,7 @@ export class Presence {
     await this.#deps.onMode?.(mode)
     if (mustWait) return RETRY_INTERVAL_MS
     this.#deps.onOthers(others.length)
-    // A lone process has a short lease, which a slow store must not use up twice.
+    // A process that is alone on its store has a short lease, so count the time of a slow renewal towards the interval.
     return mode === 'alone' ? Math.max(0, sentAt + RENEW_INTERVAL_MS - clock.now()) : RENEW_INTERVAL_MS
   }
 

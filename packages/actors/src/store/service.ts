@@ -28,7 +28,7 @@ const EXPIRE_INTERVAL_MS = 60_000
 const EXPIRE_LIMIT = 1_000
 /** How long a measurement waits for the backlog. After that it has the last known one. */
 const BACKLOG_TIMEOUT_MS = 500
-/** How often a renewal also looks for lost commits. After a failure, as in a failover, it does so at once. */
+/** How often a lease renewal also checks whether the store has lost commits. After a failure it checks at once. */
 const LOST_COMMIT_CHECK_INTERVAL_MS = 5_000
 
 /** The names of the calls that `StoreService.call` takes. */
@@ -314,7 +314,7 @@ export class StoreService {
       if (error instanceof InvalidCall) this.#monitor.ignore(call)
       else {
         this.#totals.failures++
-        // The damaged page that a query of an open store has met may be the only one.
+        // A query on an open store may have hit the only damaged page, so its error does not make the store unusable.
         const isLasting = error instanceof StoreUnusable && (query === undefined || this.#store === undefined)
         this.#monitor.failed(call, error.message, isLasting)
       }

@@ -6,13 +6,13 @@
 import type { PresenceView } from './presence.ts'
 import { type LockAnswer, LOCK_MS, type LockRequest, PIN_MS } from './process-tables.ts'
 
-/** The names of singletons are the keys of this group in the table of locks. */
+/** The group name under which the store's lock table holds the locks of singletons, each keyed by its name. */
 const SINGLETON_LOCK_GROUP = '~singleton'
 
-/** A singleton that moves arrives without the lock. Within this time, the node that it has left gives that up. */
+/** A singleton moves to another node without its lock. Its old node gives the lock up within this time. */
 const LOCK_HANDOVER_MS = PIN_MS + LOCK_MS
 
-/** `lost` is the one answer after another process has got the lock: by taking this one for dead, or after a move. */
+/** This process's place in the queue for a singleton's lock. `lost` is returned once, after another process took it. */
 export type SingletonLockStatus = 'first' | 'behind' | 'lost'
 
 export class SingletonLocks {
@@ -20,7 +20,7 @@ export class SingletonLocks {
   readonly #firstPresenceView = Promise.withResolvers<void>()
   #isOnlyProcess = false
 
-  /** A singleton's shard calls this every second, also while its actor runs. */
+  /** Returns whether this process holds a singleton's lock. Its shard calls this every second, even while it runs. */
   async lockStatusOf(name: string, now: number): Promise<SingletonLockStatus> {
     const place = this.#lockRequestByName.get(name) ?? { askedAt: now, standing: 'behind' }
     this.#lockRequestByName.set(name, place)

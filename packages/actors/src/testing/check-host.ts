@@ -19,11 +19,11 @@ export interface HostCheckOptions {
 }
 
 const SAMPLE_KEYS = ['ann', 'bob', 'cy', 'dee', 'eve', 'fay']
-/** How long a host may take to answer again after a change of the nodes, and how often it is asked meanwhile. */
+/** How long the tested host may take to answer after a node joins, leaves or is killed, and the polling interval. */
 const [RECOVERY_MS, POLL_MS] = [60_000, 250]
-/** A sender's pauses start below this, and grow, so that a slow recovery does not take thousands of calls. */
+/** The first pause between a node's test calls, and its growth, so that a slow recovery takes no thousands of calls. */
 const [FIRST_PAUSE_MS, PAUSE_GROWTH] = [8, 1.06]
-/** The pause before each kill, in which a host can replace the copies that the last one has cost. */
+/** The pause before each node is killed, in which the tested host can replace the replicas lost in the last kill. */
 const PAUSE_BEFORE_KILL_MS = 5_000
 const MAX_SIMULATION_STEPS = 20_000_000
 
@@ -43,7 +43,7 @@ const defineRecorder = () =>
     },
   })
 type RecorderBehavior = ReturnType<typeof defineRecorder>
-/** Defined by the first check, so that importing this entry adds no behavior to a program. */
+/** The behavior that records test calls. It is defined on first use, so that importing this module registers none. */
 let recorder: RecorderBehavior | undefined
 
 interface Recorder {
@@ -55,7 +55,7 @@ interface Recorder {
 }
 type OpenHost = (system: Simulation, behavior: RecorderBehavior) => Promise<unknown>
 
-/** The program of a node, from its start to its end. */
+/** One simulated node that sends test calls, from its start until it leaves or is killed. */
 interface SendingNode {
   readonly node: string
   readonly system: Simulation
@@ -66,7 +66,7 @@ interface SentCall {
   readonly key: string
   readonly kind: 'ask' | 'tell'
   readonly step: string
-  /** False for a call that a kill, or the leave of its own node, may cost. */
+  /** True if the call must not be lost. False if it overlaps a kill, or the leave of the node that sent it. */
   isSafe: boolean
   error?: Partial<TroupeError>
   mark?: number
@@ -94,10 +94,10 @@ class HostCheck {
   readonly #isOrdered: boolean
   readonly #random: Random
   readonly #senders = new Map<string, SendingNode>()
-  /** All calls, by their numbers. */
+  /** All test calls that have been sent, indexed by their numbers. */
   readonly #calls: SentCall[] = []
   readonly #clusterChanges: string[] = []
-  /** The calls from this number on were sent after the last kill, so their entries must still be there. */
+  /** The number of the first test call after the last kill. This call and all later ones must still be recorded. */
   #firstCallAfterLastKill = 0
 
   constructor(seed: number, cluster: SimulatedNodes, open: OpenHost, { ordered = true }: HostCheckOptions) {
@@ -108,7 +108,7 @@ class HostCheck {
     this.#random = new Random(seed)
   }
 
-  /** Each node leaves once and is killed once, so no actor of the host escapes either. */
+  /** Runs the check. Each node leaves once and is killed once, so that each actor of the host meets both. */
   async run(): Promise<void> {
     const cluster = this.#cluster
     for (const node of cluster.names) await this.#start(node)
@@ -146,7 +146,7 @@ class HostCheck {
     this.#senders.set(node, { node, system, at: key => (handle.ask === undefined ? handle.at!(key) : handle) })
   }
 
-  /** Makes a change while all nodes send, waits until all get answers again, and checks what the actors have recorded. */
+  /** Changes the cluster while all nodes send, waits until all get answers again, and checks the recorded calls. */
   async #step(step: string, change: () => Promise<unknown>, isKill = false): Promise<void> {
     this.#clusterChanges.push(step)
     const [first, senders] = [this.#calls.length, [...this.#senders.values()]]
@@ -167,7 +167,7 @@ class HostCheck {
     const isRunning = ({ sender }: SentCall): boolean => this.#senders.get(sender.node) === sender
     await Promise.all([...replies].flatMap(([call, reply]) => (isRunning(call) ? [reply] : [])))
     if (isKill) this.#firstCallAfterLastKill = this.#calls.length
-    // A host that keeps no order may answer before it has the sender's earlier calls.
+    // A host without ordering may answer a read before it has handled earlier calls, so give those time to arrive.
     if (!this.#isOrdered) await [...this.#senders.values()][0]!.system.sleep(8 * POLL_MS)
     for (const [sender, key, entries] of await this.#readAllKeysFromAllNodes())
       this.#checkRecordedCalls(sender, key, entries)
@@ -191,7 +191,7 @@ class HostCheck {
       send().catch((error: TroupeError) => (call.error = error)),
     )
   }
-  /** Reads each key from each node, and repeats what fails. */
+  /** Reads the recorded calls of each key from each node, and retries the reads that fail. */
   async #readAllKeysFromAllNodes(): Promise<(readonly [SendingNode, string, RecordedExecution[]])[]> {
     const read = async (
       sender: SendingNode,

@@ -112,7 +112,7 @@ export class Endings {
     return 'driving'
   }
 
-  /** Callers that come later are compared with the input from before `continueAsNew` (reused-keys.ts). */
+  /** Stores the run's original input before `continueAsNew` replaces it, to compare later callers' inputs. */
   async #storeFirstInput(): Promise<'driving'> {
     const { store, ledger } = this.#run
     await this.#run.stored()

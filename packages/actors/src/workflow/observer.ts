@@ -11,7 +11,7 @@ import type { StoringThread } from '../persistent/thread.ts'
 export interface WorkflowObserver {
   /** Returns the function to call in place of `run`. */
   wrap(run: WorkflowFunction, of: RunKey, state: RunState): WorkflowFunction
-  /** Returns a seed for the function's random numbers that no crash or delay changes. */
+  /** Returns a seed for the workflow's random numbers that is the same whatever crashes or delays a test injects. */
   seedAt(state: RunState, moment: Moment): string
   /** Calls the work of one attempt, and returns its result. */
   attempt(of: RunKey, call: CallId, step: Step, work: (step: Step) => unknown): unknown

@@ -7,7 +7,7 @@ import type { JsonText } from '../store/contract.ts'
 import { FIRST_INPUT_ROW, INPUT_ROW } from './journal/journal.ts'
 import type { RunStore } from './run-store.ts'
 
-/** Rejects unless the key's run has started with this input, or is about to start again with it. */
+/** Rejects unless the key's workflow run has started with this input, or is about to start again with it. */
 export async function checkSameInput(store: RunStore, input: unknown): Promise<void> {
   const { keyData } = store
   const given = keyData.encode(input, 'input')
@@ -17,7 +17,7 @@ export async function checkSameInput(store: RunStore, input: unknown): Promise<v
   throw new Refusal(KEY_REUSED, undefined, { message })
 }
 
-/** Undefined for a run that has continued under a release before 0.9.0. */
+/** Returns a run's original input. Undefined if the run has called `continueAsNew` under a release before 0.9.0. */
 async function firstInputOf(store: RunStore): Promise<JsonText | undefined> {
   const [next] = store.state.nextParents ?? []
   if (next !== undefined) return store.keyData.encode(next.input, 'input')

@@ -42,9 +42,9 @@ export interface RunState {
   startedAt?: number
   /** When the workflow's function was first called. With a limit, that is after the start. */
   beganAt?: number
-  /** After a retry: the first `beganAt`. */
+  /** Set after a retry: when the run began for the first time. */
   firstBeganAt?: number
-  /** The secret behind the function's random numbers and ids, once it has drawn one. */
+  /** The secret seed of the workflow's random numbers and UUIDs. Set once the workflow has drawn one. */
   seed?: string
   endedAt?: number
   outcome?: RunOutcome
@@ -60,7 +60,7 @@ export interface RunState {
   /** True from a retry or `continueAsNew` until the old journal is deleted. `failure` is set until the retry's plan is stored. */
   isRewinding?: true
   failure?: Failure
-  /** True if this retry, and that of the run's children, may skip steps that the function has compensated. */
+  /** True if this retry, and that of the run's children, may skip steps that the workflow has compensated. */
   isForced?: true
   steps: OpenStep[]
   finished: number

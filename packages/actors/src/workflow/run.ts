@@ -82,7 +82,7 @@ export class Run implements StepOwner, EndingRun {
   #isMuted = false
   /** True if the function has used `ctx` out of turn, so that a step may wait for it in vain. */
   #isMisused = false
-  /** The seed that the function has drawn from. The next commit stores it, before any step can use a value. */
+  /** The random seed that the workflow has drawn from. The next commit stores it, before a step can use a value. */
   #seed: string | undefined
   #idle: PromiseWithResolvers<void> | undefined
 
@@ -200,7 +200,7 @@ export class Run implements StepOwner, EndingRun {
     const { store } = this
     const { id, version, beganAt, firstBeganAt = beganAt! } = store.state
     const { asyncContext, replayedGlobals } = store.keyData.core.platform
-    // a replay raises no objection, so that `resume` accepts what the function has done at this point
+    // unsafe code makes the run stuck, but not during a replay, so that `resume` accepts what it has already done
     const objectTo = (why: string): void => void (this.#isMuted || store.state.isCancelled || this.getStuck(why, true))
     return {
       id,
@@ -221,7 +221,7 @@ export class Run implements StepOwner, EndingRun {
         this.wake()
       },
       onLostSignal: objectTo,
-      // a crash test lists all such calls itself
+      // a crash test reports all uses of random bytes itself, so they do not make the run stuck there
       ...(!observers.has(store.keyData.core) && { onRandomBytes: objectTo }),
       undoQuestions: (...step) => undoQuestions(store.keyData, ...step),
       copy: value => store.copy(value, 'result'),
@@ -244,7 +244,7 @@ export class Run implements StepOwner, EndingRun {
     this.#isMuted = false
     if (mismatch === undefined) return
     this.getStuck(mismatch, false, this.execution.error)
-    // a journal from before 0.9.0 may follow from real random numbers, which another seed may fit
+    // a journal from before 0.9.0 may depend on unrecorded random numbers, so try again with another seed
     this.#seed = undefined
   }
 

@@ -24,18 +24,18 @@ const isInteger = (value: unknown, min: number, max: number): boolean =>
 
 const REDACTED_REASON = 'the reason stays on the server'
 
-/** Leaves only the text of an application's refusal. These lack their data, so each `rejected` may wrap an error. */
+/** Hides a run's error text from HTTP callers, unless it is an application's refusal. `rejected` may wrap any error. */
 function withoutInternalError<T extends Pick<RunInfo, 'error'>>(from: T): T {
   const { error } = from
   const isInternal = error !== undefined && (error.code === 'rejected' || isInternalRefusal(error))
   return isInternal ? { ...from, error: { code: error.code, message: REDACTED_REASON } } : from
 }
-/** The reply of `status` as a door shows it. `why` may quote any error. */
+/** Filters a workflow's `status` reply for HTTP callers, as its `why` may quote an internal error. */
 export const publicStatusSchema: Schema = schemaOf(reply => {
   const info = withoutInternalError(reply as RunInfo)
   return { value: info.why === undefined ? info : { ...info, why: info.error?.message ?? REDACTED_REASON } }
 })
-/** The reply of `timeline` as a door shows it. */
+/** Filters a workflow's `timeline` reply for HTTP callers, who must not see the results and errors of steps. */
 export const publicTimelineSchema: Schema = schemaOf(reply => ({
   value: (reply as TimelineEntry[]).map(entry => ({
     ...withoutInternalError(entry),
@@ -43,7 +43,7 @@ export const publicTimelineSchema: Schema = schemaOf(reply => ({
   })),
 }))
 
-/** Gives the handler `signal(name, value)` the schemas of the workflow's signals, and makes its doors name theirs. */
+/** Attaches the workflow's signal schemas to its `signal` handler. A door must then list the signals it accepts. */
 export function withSignalSchemas(signals: Readonly<Record<string, Schema>> | undefined, handler: Handler): Handler {
   const names = Object.keys(signals ?? {})
   const value: DependentSchema = {

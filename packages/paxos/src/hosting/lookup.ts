@@ -19,7 +19,7 @@ hostFinders.set('replicated', {
     })
     return found === 'exists' ? keyed(by, inner, groupProxy, group).at(CALL) : undefined
   },
-  // The name is spelled out, because most behaviors that are looked up cannot be wrapped as a replica.
+  // Builds the replica's behavior name as a string, as most behaviors that are looked up cannot be wrapped as replicas.
   runs: async (by: LookupContext, behavior, group) =>
     (await by.lookup({ name: `warden(replica(${behavior}))` } as never, group)) !== undefined,
 })

@@ -8,7 +8,7 @@ import { clock, perThread, threadIdOf, unowned } from '@troupe/actors/internal'
 /** The limits of a status query's deadline. Between them, it is twice the time of the thread's slowest recent answer. */
 const MIN_STATUS_DEADLINE_MS = 750
 const MAX_STATUS_DEADLINE_MS = 6_000
-/** How long a slow answer lengthens the deadline. */
+/** For this long after a thread's slow answer, status queries to that thread get a longer deadline. */
 const SLOW_ANSWER_RETENTION_MS = 60_000
 
 const threadLatenciesOf = perThread(() => ({
@@ -16,7 +16,7 @@ const threadLatenciesOf = perThread(() => ({
   probed: new Set<number>(),
 }))
 
-/** Runs `query` with a copy of `ref` that has the deadline for its thread, or `minMs` if that is longer. */
+/** Runs a status `query` on `ref`, with a deadline that suits its thread's recent latency, but at least `minMs`. */
 export async function queryStatus<R extends object, T>(
   by: Pick<Context, 'lookup'>,
   ref: R,
@@ -39,7 +39,7 @@ export async function queryStatus<R extends object, T>(
   try {
     return await timed(ref, minMs)
   } catch (error) {
-    // no caller waits for this second query, which only measures how slow the thread is
+    // after a timeout, query again in the background, only to measure how slow the thread is
     if (error instanceof Expired && !probed.has(thread)) {
       probed.add(thread)
       void Promise.allSettled([timed(unowned(ref), MAX_STATUS_DEADLINE_MS)]).then(() => probed.delete(thread))

@@ -10,7 +10,7 @@ import { CALL, STALE } from './replica-client.ts'
 
 type ReadonlyKeyRequest = NonNullable<KeyHostOptions['read']>
 
-/** False for a call of `replicas(ref)`, whose method may have the name of a `readonly` handler. */
+/** True for a call of the actor's own handler. False for one of `replicas(ref)`, whose method may share its name. */
 export const isReadonlyHandlerCall = ({ call: { hostKey = CALL } }: ReadonlyKeyRequest): boolean =>
   hostKey === CALL || hostKey === STALE
 

@@ -47,7 +47,7 @@ export interface ReplicaActorHost extends TurnHost {
  */
 export const Behind = refusal<{ lost: boolean }>('behind')
 
-/** The method that does nothing but answer once the `started` hook has ended. */
+/** An internal method that does nothing. Its reply shows that the actor's `started` hook has ended. */
 export const AWAIT_STARTED_METHOD = '~after start'
 
 /** How long a session call or a quorum read waits for this replica to fetch changes that other replicas have. */

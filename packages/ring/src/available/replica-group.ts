@@ -310,7 +310,7 @@ export class ReplicaGroup implements ReplicaActorHost {
   #sourceOf(shard: number): string | undefined {
     const replica = this.#replicas.get(shard)
     if (replica !== undefined && !this.#firstCatchUp.has(shard)) return undefined
-    // Among equals, the first on the preference list has served the shard, and has its followers.
+    // Among equal replicas, prefer the first in the preference list: it has served the shard, and has its subscribers.
     const { nodes, resigning = [] } = this.#peers.reach(shard)
     return furthestAhead(
       replica?.seen ?? new Map(),

@@ -84,21 +84,21 @@ interface Call {
  * owner.
  */
 const MAX_HOPS = 2
-/** The hop count of a message that a new owner has passed to the node with its data, which passes it on once at most. */
+/** The hop count for a message from a shard's new owner to the node with its data, which forwards it once at most. */
 const TO_SOURCE = MAX_HOPS + 1
 /** The method by which a node reports that it has run calls for the key's shard. */
 const SERVED = '~served'
-/** The method by which a node names the followers of a key. */
+/** The internal method by which one node tells another who subscribes to a key. */
 const SHARE_FOLLOWERS_METHOD = '~followers'
-/** The method by which a node passes a key's timers on. It is routed like a call. */
+/** The internal method by which one node passes a key's timers to another. It is routed like an ordinary call. */
 const HAND_OVER_TIMERS_METHOD = '~timers'
-/** The method that stops a key's actors. It is routed like a call. */
+/** The internal method that stops a key's actors. It is routed like an ordinary call. */
 export const STOP_KEY_METHOD = '~stop'
 /** How the id of an actor that follows for gateways begins. Its reads go where its subscriptions go. */
 const LISTENER = '~listener#'
 /** How often a router that its host has left behind checks the nodes of its remaining calls. */
 const REMAINING_CALLS_POLL_MS = 100
-/** How many tells of replicated actors a node remembers at least. A new leader resends only the last few. */
+/** How many tells from replicated actors a node remembers to detect duplicates. A new leader resends only a few. */
 const REMEMBERED_TELL_COUNT = 16_384
 
 export class Router {
@@ -121,7 +121,7 @@ export class Router {
    */
   readonly #exclusivelyServedShards = new Map<number, 'called' | 'quiet'>()
   #canReachAllNodes = false
-  /** The ids of the latest tells of replicated actors. Routes can change, so their numbers may arrive out of order. */
+  /** The ids of recent tells from replicated actors, to detect duplicates. Their numbers may arrive out of order. */
   #seenTells: MovedRoutes['seenTells'] = [new Set(), new Set()]
 
   constructor(scope: LastingScope, host: RouterHost, inner: AnyBehavior, actors: KeyActors) {
@@ -161,7 +161,7 @@ export class Router {
     this.shareFollowers()
     this.reportServed()
   }
-  /** Tells the nodes that serve this node's keys, or are about to, who follows them. */
+  /** Sends the subscribers of this node's keys to the nodes that serve those keys, or are about to. */
   shareFollowers(): void {
     const hosts = this.#hostsSupportingHandover()
     if (hosts.size === 0) return
@@ -171,7 +171,7 @@ export class Router {
     ))
       heir.tell.run(MAX_HOPS, key, SHARE_FOLLOWERS_METHOD, followers)
   }
-  /** Lets pages and programs move on, once no more calls for their keys come here. Called at each heartbeat. */
+  /** Redirects outside subscribers to a key's new node, once no more calls for it come here. Runs at each heartbeat. */
   handOverListeners(): void {
     for (const [shard, activity] of this.#exclusivelyServedShards) {
       if (this.#routes.get(shard) === this.#host.node) continue
@@ -180,7 +180,7 @@ export class Router {
     }
     this.#actors.redirectListeners(shard => !this.#exclusivelyServedShards.has(shard) && this.isServedElsewhere(shard))
   }
-  /** Passes the timers that calls have set to the nodes that serve their keys now. */
+  /** Passes the timers that handlers have set here to the nodes that serve their keys now. */
   handOverTimers(): void {
     const [hosts, { shards }] = [this.#hostsSupportingHandover(), this.#host.settings]
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#routes.get(shard)!)
@@ -189,7 +189,7 @@ export class Router {
     for (const [key, timers] of this.#actors.takeTimers(displaced))
       heirOf(slotOf(key, shards))!.tell.run(MAX_HOPS, key, HAND_OVER_TIMERS_METHOD, timers)
   }
-  /** The hosts of the other nodes that take followers and timers, by node. */
+  /** Returns the hosts of the other nodes whose release can take over subscribers and timers, by node. */
   #hostsSupportingHandover(): Map<string, Ref<RoutedCalls> | undefined> {
     const able = sites(this.#scope).filter(({ self, release }) => !self && supports(release, 'keyHandover'))
     return new Map(able.map(({ name }) => [name, this.#host.hostAt(name)]))
@@ -263,7 +263,7 @@ export class Router {
     const current = this.#routes.get(shard)
     // a node without a replica cannot tell which owner is behind, but the first owner can
     if (current === first || this.#host.copyOf(shard) === undefined) return this.#setRoute(shard, first)
-    // A host that has just started passes its calls to their source, until it has caught up.
+    // A host that has just started takes the route at once: it forwards calls to the data's node until it catches up.
     if (current === undefined && first === this.#host.node) return this.#setRoute(shard, first)
     // The current node is leaving, so switch now: the next owner itself passes messages on until it has caught up.
     if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current))
@@ -339,7 +339,7 @@ export class Router {
       return this.#host.node
     return sites(this.#scope).every(({ state }) => state === 'up') ? this.#choose(shard) : this.#host.node
   }
-  /** Returns false if this node has had that tell of a replicated actor before. */
+  /** Records a tell from a replicated actor. Returns false if this node has seen it before. */
   #tryRecordTell(id: string): boolean {
     const [current, previous] = this.#seenTells
     if (current.has(id) || previous.has(id)) return false

@@ -10,17 +10,17 @@ import type { GroupSettings } from './group.ts'
 import { SHARD_LOSS_STORAGE_KEY, type ShardKeys } from './saved-keys.ts'
 import { shardCoordinator } from './shard-coordinator.ts'
 
-/** The part of a shard's state for its report. Sent between nodes: the field names are fixed. */
+/** The part of a shard's state that tracks the event `shardLost`. It is sent between nodes: field names are fixed. */
 export interface ShardLossState extends ShardKeys {
   lossTimer?: Timer
 }
 type ShardLossContext = Context<ShardLossState, 'sweep'>
 
-/** The request of `sweep` by which a region tells a new shard that it replaces a lost one. */
+/** The argument of a new shard's `sweep` handler that tells it that it replaces a lost shard. */
 export const REPLACES_LOST_SHARD_REQUEST = 'replaces'
-/** The request of `sweep` that calls `reportShardLoss`. */
+/** The argument of a shard's `sweep` handler that makes it emit the event `shardLost`. */
 export const REPORT_LOSS_REQUEST = 'report loss'
-/** Keys that end with one node are reported together within this time. The delay doubles while nobody listens. */
+/** The delay of the event `shardLost`, to report a node's keys together. It doubles while nobody listens. */
 const LOSS_REPORT_DELAY_MS = 100
 const MAX_LOSS_REPORT_DELAY_MS = 2 ** 30
 
@@ -30,7 +30,7 @@ export function shardOf(key: string, shards: number): number {
   throw new InvalidCall("shardOf: pass a key as a string, and the number of its group's shards")
 }
 
-/** Notes that keys of this shard have ended in a crash. Persistent and replicated ones have lost nothing. */
+/** Records that keys of this shard were lost in a crash, unless they are persistent or replicated and lose nothing. */
 export function recordShardLoss(ctx: ShardLossContext, inner: AnyBehavior): void {
   if (isHosted(inner) || persistentName(inner) !== undefined) return
   ctx.state.loss = 'unreported'
@@ -55,7 +55,7 @@ export async function reportShardLoss(
     const shard = table?.routers.findIndex(({ id }) => id === self.id) ?? -1
     isReported = shard >= 0 && timer === state.lossTimer && (await announceLostShard(ctx, group, shard, shards))
   } catch (error) {
-    // The coordinator is lost, or the listener's node, and with it whatever that had begun to rebuild.
+    // The shard coordinator or the listener's node was lost, and so any rebuild that had begun. Report the loss again.
     if (!(error instanceof TroupeError)) throw error
   }
   if (timer !== state.lossTimer) return // a later loss has scheduled its own report

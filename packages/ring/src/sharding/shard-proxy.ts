@@ -213,7 +213,7 @@ function askForHost(ctx: Ctx, key: string, firstCall: unknown): void {
   if (router === undefined) throw NoShard()
   ctx.forward(router, 'report', key, undefined, firstCall)
 }
-/** Passes a broadcast on, for a sender that does not know the number of shards. Later messages wait behind it. */
+/** Forwards a broadcast to all shards, for a sender that does not know their number. Later messages wait behind it. */
 async function sendToAllShards(ctx: Ctx, request: unknown[]): Promise<unknown> {
   const { state } = ctx
   state.holds = true

@@ -19,7 +19,7 @@ export interface SingletonStart {
   isPublished?: true
   /** True while another process on the store may run the singleton, so that messages must not start it. */
   lacksLock?: boolean
-  /** For how many checks in a row messages have waited for the singleton's lock. */
+  /** For how many consecutive checks of the singleton's lock messages have been waiting for it. */
   blockedChecks?: number
 }
 
@@ -45,7 +45,7 @@ export async function isPublished(ctx: Context<SingletonStart>, group: string): 
   return state.isPublished === true
 }
 
-/** Takes the store's answer about the singleton's lock, and lets the messages that wait for it try again. */
+/** Records whether this process holds the singleton's lock, and retries the messages that wait for the lock. */
 export function onSingletonLockStatus(ctx: Context<SingletonStart>, group: string, isHeld: boolean): void {
   const [{ state }, gate] = [ctx, keyGate(ctx, group)]
   const wasWaiting = state.lacksLock === true && gate.has(SINGLETON_KEY)

@@ -12,7 +12,7 @@ interface RunningCode {
   readonly turn?: Chain
   /** The ask that a cancellable turn handles. */
   readonly cancellation?: Asker | undefined
-  /** True in a listener of a cancelled turn's signal. */
+  /** True while an abort listener of a cancelled turn's signal is running. */
   readonly isAbortListener?: true
   /** The turn of a persistent actor. Null for code that is certain to work for none, such as a system's listener. */
   readonly transaction?: RevocableTurn | null
@@ -26,9 +26,9 @@ interface RunningCode {
   readonly onRejection?: (reason: unknown) => void
   /** Set in a workflow function: returns its replayed time and random numbers while it runs. */
   readonly replayed?: () => ReplayedValues | undefined
-  /** Set in a workflow function: called for each `Promise.race` and `Promise.any`. */
+  /** Set while a workflow function runs: called for each of its `Promise.race` and `Promise.any` calls. */
   readonly onRace?: (entrants: Iterable<unknown>, result: Promise<unknown>) => void
-  /** Set in a workflow function: called for each draw of random bytes, with its file and line. */
+  /** Set while a workflow function runs: called with the file and line whenever the function draws random bytes. */
   readonly onRandomBytes?: (call: string) => void
 }
 type Carrier = { readonly asyncContext?: Platform['asyncContext'] | undefined }

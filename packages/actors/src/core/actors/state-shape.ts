@@ -15,16 +15,16 @@ import { ValueHasher } from './value-hash.ts'
 
 /** The features of an actor's state that copying it as a message would lose. Sent and stored: the names are fixed. */
 export interface StateShape {
-  /** The objects that have no prototype. */
+  /** The objects in the actor's state that have a null prototype. */
   readonly bare?: readonly object[]
   readonly getters?: readonly FieldPath[]
   readonly refOptions?: readonly (readonly [ActorRef, AskLimits])[]
 }
 
-/** Calls the behavior's `state()` with the actor's init. */
+/** Creates a fresh initial state, by calling the behavior's `state()` with the actor's init argument. */
 export type InitialStateFactory = () => unknown
 
-/** Returns undefined if a message would lose nothing of the state. Throws NotSendable for what cannot be put back. */
+/** Lists what serializing a state would lose, such as getters, if anything. Throws NotSendable if unrestorable. */
 export function shapeOf(
   behavior: BehaviorValue,
   state: unknown,
@@ -45,7 +45,7 @@ export function shapeOf(
   }
 }
 
-/** Returns the paths of a state's getters. Throws NotSendable unless those of the new state `fresh` can replace them. */
+/** Returns the paths of a state's getters. Throws NotSendable unless the initial state `fresh` has equivalent ones. */
 export function getterPathsOf(survey: StateSurvey, fresh: unknown): FieldPath[] {
   return survey.getters.map(([holder, name]) => {
     const refusal = (what: string): NotSendable => new NotSendable(survey.pathOf(holder) + formatKey(name), what)
@@ -59,14 +59,14 @@ export function getterPathsOf(survey: StateSurvey, fresh: unknown): FieldPath[] 
     return path
   })
 }
-/** A getter that ignores `this` reads variables of one call of `state()`, and those of the next call hold other data. */
+/** A getter that ignores `this` reads a closure of one `state()` call, so it cannot be restored from another call. */
 function doesGetterReadThis(holder: object, name: string): boolean {
   let isRead = false
   const noteAnyTrap = new Proxy({}, { get: () => void (isRead = true) })
   Reflect.get(holder, name, new Proxy(holder, noteAnyTrap))
   return isRead
 }
-/** True if the getter of a new state returns for `holder` what its own does. One that reads a clock cannot be compared. */
+/** True if the getter of `holder` and the `fresh` one from an initial state return equal values for `holder`. */
 function doGettersAgree(holder: object, name: string, fresh: PropertyDescriptor): boolean {
   const hashOf = (value: unknown): number => new ValueHasher(undefined).hash(value)
   const own = hashOf(Reflect.get(holder, name))
@@ -79,7 +79,7 @@ export function getterAt(state: unknown, path: FieldPath): PropertyDescriptor | 
   return property?.get === undefined ? undefined : property
 }
 
-/** Returns the state that `build` makes of a copy, as with `restore` or `upgrade`, with all that its shape lists. */
+/** Builds a state from its serialized copy, then restores the getters, null prototypes and ref options in `shape`. */
 export function restoreStateShape(
   shape: StateShape | undefined,
   build: () => unknown,

@@ -14,7 +14,7 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import type { ActorRef } from './ref.ts'
 import type { BehaviorThread } from '../behaviors/thread.ts'
 
-/** True if a cancelled handler will never start. `received`: it has replied with, or after, a value from a channel. */
+/** True if a cancelled ask's handler will never start. `received`: the handler took a channel value and replied. */
 export type AskCancelResult = boolean | 'received'
 
 export interface ActorThread extends BehaviorThread {

@@ -34,11 +34,11 @@ export const isRetriedMethod = (method: string): boolean =>
 export const FLUSH = '~flush'
 /** An argument of `FLUSH`, which asks the router to passivate the key's actor if it is idle. */
 export const PASSIVATE_IF_IDLE = 'idle'
-/** An argument of `FLUSH`, before an actor's id: that actor of the key ends (core/supervision/returned-messages.ts). */
+/** Marks a `FLUSH` request by which a key's actor tells its router that it is stopping. The actor's id follows. */
 export const KEY_ACTOR_STOPPING = 'ends'
-/** Wraps a message that an ending actor returns to its shard. The arguments are the actor's id, the method and its own. */
+/** The method by which a stopping actor returns a queued message to its shard, with its id and the original call. */
 export const RETURNED_MESSAGE_METHOD = '~returned'
-/** The name under which a router parks a key's `RETURNED_MESSAGE_METHOD` messages, apart from its later ones. */
+/** The name under which a router parks the messages that a key's stopping actor has returned, apart from newer ones. */
 export const parkingKeyForReturned = (key: string): string => `${key}\0returned`
 
 const CALLER_PREFIX = '~as '

@@ -1,4 +1,4 @@
-// The caller of what Troupe looks up, spawns and asks for itself: code outside of actors, on any thread.
+// The scope from which Troupe's own code outside of actors spawns, looks up and asks, on any thread.
 import { scopeOwner } from '../turns/scope-owner.ts'
 import { SystemScope } from './scope.ts'
 import type { ContextThread } from './thread.ts'

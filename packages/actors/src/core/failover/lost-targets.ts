@@ -22,7 +22,7 @@ export function asksThrough({ asks, routes, platform }: FailoverThread, thread: 
   return [...asks].filter(({ target, number }) => affected.has(routeOf(routes.of(target))!) && !unsent.has(number))
 }
 
-/** Fails the asks of other threads that this one has passed to the route's next hop, whose node is down. */
+/** Fails the asks that this thread has forwarded for other threads, once the node of the route's next hop is down. */
 export function failForwardedAsks(core: FailoverThread, route: LiveRoute): void {
   const asks = route.forwardedAsks.splice(0)
   if (core.peers.hasEnded(route.via) || !core.nodes.isDown(route.via)) return

@@ -18,7 +18,7 @@ export class FrameQueue {
   readonly #budget: MessageBudget | undefined
   #packedFrames: PackedQueue<HeldFrame> | undefined = undefined
 
-  /** With a budget, the queue must be emptied before it is dropped. */
+  /** Creates a queue whose frames count against the memory `budget`, if given. Then empty it before dropping it. */
   constructor(budget?: MessageBudget, front: HeldFrame[] = []) {
     this.#budget = budget
     this.front = front
@@ -31,7 +31,7 @@ export class FrameQueue {
     this.bytes += frame.length
     if (this.front.length < MAX_UNPACKED_FRAMES) return this.#pushUnpacked(frame)
     this.#packedFrames ??= new PackedQueue(this.#budget)
-    // Only the frame's own object keeps the `shared` buffers alive that it refers to.
+    // A frame that refers to `shared` buffers is queued as an object, as a copy of its bytes would not keep them alive.
     if (frame[bodyAt(wordsOf(frame)).body] === SHARES) this.#packedFrames.push(undefined, frame)
     else this.#packedFrames.push({ bytes: frame, start: 0, end: frame.length }, undefined)
   }
@@ -41,7 +41,7 @@ export class FrameQueue {
     this.#budget?.addPackedBytes(frame.length)
   }
 
-  /** Removes and returns the oldest frames, but no more than `front` has. */
+  /** Removes and returns up to `count` of the oldest frames, but only from the unpacked ones in `front`. */
   take(count: number): HeldFrame[] {
     const frames = this.front.splice(0, count)
     const length = frames.reduce((sum, frame) => sum + frame.length, 0)

@@ -41,7 +41,7 @@ export class Group implements KeyedGroup {
   readonly #mayBeKey: boolean
   #proxy: Address | undefined = undefined
   #routers: readonly (GroupRouter | undefined)[] = []
-  /** Gives a key's index in `#routers`. */
+  /** Maps an actor's key to the index of its router in `#routers`. */
   #slotOf: typeof slotOf = slotOf
   /**
    * By actor id: those of `#routers` that have ended or were last seen on a lost node, with their last epoch. Without
@@ -194,7 +194,7 @@ export class Groups {
   serves({ id }: Address, group: Group): void {
     this.#routers.set(id, group)
   }
-  /** Returns the group that a proxy of this thread, or a router that this thread sends to, belongs to. */
+  /** Returns the keyed group of a proxy on this thread, or of a router that this thread sends to. */
   groupOf({ id, present }: Address): KeyedGroup | undefined {
     return present?.extra?.group ?? this.#routers.get(id)
   }

@@ -82,7 +82,7 @@ export class StateChecks {
   /** Returns a readonly handler that also reports if it changes the state, unless the system checks none. */
   readonlyHandler(behavior: BehaviorValue, name: string, handler: Handler): Handler {
     const mode = this.#core.limits.readonlyChecks
-    // A pool's router has the rules of its workers' handlers, and a state of its own. A persistent actor checks itself.
+    // Skip the check for a persistent actor, which has its own, and for a pool's router, which only forwards the call.
     if (mode === undefined || behavior[persistence] !== undefined || isDispatcher(behavior)) return handler
     // While the handler awaits, an interleaving one may rightly change the state. Those that hosts add do not.
     const isAlone = !Object.entries(behavior.options ?? {}).some(

@@ -29,9 +29,9 @@ import type { MessagingThread } from './thread.ts'
 
 /** How often a thread checks whether a receiver's backlog has cleared. */
 const BACKLOG_CHECK_INTERVAL_MS = 20
-/** `ready()` waits while this share of the budget is used, so that the tells that follow it have room. */
+/** `ref.ready()` waits while this share of the message memory is used, so that the tells after it find room. */
 const READY_WAITS_AT_BUDGET_SHARE = 0.95
-/** The extra share of the memory budget that handlers may use beyond each limit. */
+/** The extra share of the message memory that sends from handlers may use, so that accepted work can finish. */
 const HANDLER_RESERVE_SHARE = 0.1
 const MAILBOX_FULL_ADVICE =
   'too many messages wait in this process, so this one was not sent. ' +
@@ -42,15 +42,15 @@ const isSentByHandler = (sender: LiveActor | undefined): sender is Cell =>
 const isRouted = ({ protocol }: Address, method: string): boolean => protocol.routesKeys && method === ROUTE
 const routedKeyOf = (to: Address, method: string, argument: unknown): string | undefined =>
   isRouted(to, method) ? (argument as [key: string])[0] : undefined
-/** Identifies an actor, or a key that it routes, on all threads of a process. */
+/** Hashes an actor, or a key that it routes, to a number that is the same on all threads of a process. */
 const backlogMarkIdOf = ({ home, birth, serial }: Address, key?: string): number =>
   new ValueHasher(undefined).hash([home, birth, serial, key])
 
-/** False for Troupe's own handlers, and for those that keep or end a lease. */
+/** True if backpressure may refuse this handler's calls. False for internal ones, and those that keep or end leases. */
 const isRefusable = (protocol: Protocol, handler: string): boolean =>
   !handler.startsWith('~') && !traitsOf(protocol)?.expendable?.includes(handler) && !isEssential(protocol, handler)
 
-/** The bytes for one actor or key that have joined a long queue to its thread, since the budget became tight. */
+/** The bytes for one actor or key that were added to a long queue to its thread, since message memory became short. */
 interface QueuedBytesForReceiver {
   readonly to: Address
   bytes: number
@@ -63,14 +63,14 @@ export class Backpressure {
    */
   readonly #backlogMarks = new Map<number, () => number>()
   readonly #queuedBytesByReceiver = new Map<number, QueuedBytesForReceiver>()
-  /** The byte count that the latest message is charged to, and the size of its queue before that message. */
+  /** The counter to which the latest sent message will be charged, and the size of its queue before that message. */
   #lastChargedSend: { readonly queued: QueuedBytesForReceiver; readonly before: number } | undefined
 
   constructor(core: MessagingThread) {
     this.#core = core
   }
 
-  /** Returns the error for a message that must not be sent now. */
+  /** Returns the error with which backpressure refuses this message, or undefined if it may be sent. */
   refusalOf(to: Address, owner: LiveActor | undefined, method: number, argument: unknown): TroupeError | undefined {
     const { platform, failures, groups } = this.#core
     const name = platform.methods.text(method)
@@ -86,7 +86,7 @@ export class Backpressure {
     const about = { actor, method: handler, ran: 'no' as const, cause: OVERLOAD }
     return failures.makeThrottled(() => new MailboxFull(`${inMessage(actor, handler)}: ${MAILBOX_FULL_ADVICE}`, about))
   }
-  /** Resolves when messages for the actor are no longer refused. */
+  /** Resolves when backpressure no longer refuses messages for the actor. */
   async untilRoom(to: Address, owner: LiveActor | undefined, key: string | undefined): Promise<void> {
     const core = this.#core
     while (
@@ -98,7 +98,7 @@ export class Backpressure {
   #mustRefuseMessage(to: Address, key: string | undefined, sender: LiveActor | undefined, maxShare = 1): boolean {
     const [reserve, refusedAt] = isSentByHandler(sender) ? [HANDLER_RESERVE_SHARE, HAS_BACKLOG] : [0, FEEDS_BACKLOG]
     const share = this.#core.platform.budget.updateUsedShare() - reserve
-    // The actors of a blocked thread must not use up the room of all others.
+    // Refuse sends to a thread with a long queue early, so that a blocked thread cannot use up all message memory.
     if (
       share >= maxShare ||
       (share >= READY_WAITS_AT_BUDGET_SHARE && this.#bytesQueuedFor(to) > this.#core.limits.paced.bytes)
@@ -106,7 +106,7 @@ export class Backpressure {
       return true
     return share >= BACKPRESSURE_BUDGET_SHARE && this.#pressureOf(to, key) >= refusedAt
   }
-  /** An actor has a backlog if many messages wait in its mailbox, or on this thread for their way to it. */
+  /** An actor's backpressure level. It has a backlog if many messages wait in its mailbox, or here on their way. */
   #pressureOf(to: Address, key: string | undefined): number {
     const { platform, limits } = this.#core
     const id = backlogMarkIdOf(to, key)
@@ -114,7 +114,7 @@ export class Backpressure {
     if (waiting > limits.paced.bytes / 2) return HAS_BACKLOG
     return Math.max(platform.budget.pressureOf(id), key === undefined ? NO_BACKLOG : this.#pressureOf(to, undefined))
   }
-  /** The bytes that are queued on this thread for an actor, or for other actors of its thread. */
+  /** The bytes that are queued on this thread for an actor, or for other actors on that actor's thread. */
   #bytesQueuedFor(to: Address): number {
     const { platform, routes } = this.#core
     return to.cell !== undefined ? 0 : (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
@@ -138,7 +138,7 @@ export class Backpressure {
     method: string,
     argument: unknown,
   ): string | undefined {
-    // All replicas of a replicated actor must run its turn alike.
+    // Never refuse a send of an internal actor, or of a replicated one, whose replicas must all run the turn alike.
     if (owner?.extra?.recorded !== undefined || (owner && traitsOf(owner.address.protocol)?.internal)) return undefined
     const { protocol } = to
     const traits = traitsOf(protocol)
@@ -151,11 +151,11 @@ export class Backpressure {
     return isRefusable(ofKeys, handler) && !isEssential(protocol, routed[0]) ? handler : undefined
   }
 
-  /** Called while the budget is tight, for an actor whose mailbox is beyond its paced limits. */
+  /** Marks an actor as backlogged. Called if message memory is short, and its mailbox is over the `ready()` limit. */
   markBacklogged(cell: Cell): void {
     this.#publishBacklogMark(backlogMarkIdOf(cell.address), () => (cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG))
   }
-  /** Called while the budget is tight, for each message that a router forwards. */
+  /** Passes a receiver's backpressure on to the router that forwards to it. Called while message memory is short. */
   propagateBackpressure({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
     const key = routedKeyOf(to, this.#core.platform.methods.text(method), argument)
     this.#chargePreviousSend(to, key)
@@ -174,7 +174,7 @@ export class Backpressure {
     budget.mark(actor, pressure)
     budget.publishBacklogMarkCount(this.#backlogMarks.size)
   }
-  /** Schedules the next check of the backlogs. Call it before adding an entry, as it skips that if there are any. */
+  /** Starts the periodic check of backlogs, unless it is running. Call it before recording a new backlog. */
   #scheduleBacklogCheck(): void {
     if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size === 0)
       this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())
@@ -189,7 +189,7 @@ export class Backpressure {
       this.#backlogMarks.delete(actor)
       budget.mark(actor, NO_BACKLOG)
     }
-    // A mark may have been cleared for another actor that shares it.
+    // Publish all backlogs again, as another actor with the same hash slot may have cleared a mark.
     for (const [actor, pressureNow] of this.#backlogMarks) budget.mark(actor, pressureNow())
     budget.publishBacklogMarkCount(this.#backlogMarks.size)
     if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size > 0)

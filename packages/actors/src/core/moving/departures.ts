@@ -101,7 +101,7 @@ export class Departures {
     if (isPerNode(cell)) throw moveFailure(cell.address, 'pinned', 'it is the actor of its node, by perNode')
     cell.pinned ??= true
     const now = this.#core.platform.now()
-    // While a drain or an upgrade empties a key's thread, the move has no time limit of its own.
+    // While a drain or an upgrade moves all keys off a thread, the move of one key has no time limit of its own.
     const isRetried = mayBeShard && cell.extra?.as !== undefined
     const limit = isRetried ? (this.evacuations > 0 ? Infinity : DEFAULT_WORK_LIMIT_MS) : workLimitOf(until - now)
     await this.request(cell, to, until, { isAutomatic: false, cutAt: now + limit, isRetried })

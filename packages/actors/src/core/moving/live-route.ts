@@ -9,7 +9,7 @@ import { FrameQueue } from '../frames/frame-queue.ts'
 import type { FenceKind } from '../frames/move-frame.ts'
 import type { MovingThread } from './thread.ts'
 
-/** How many forwarded asks a route remembers. Older ones have long since arrived, and a route may forward for ever. */
+/** How many forwarded asks a route to a moved actor remembers. Older ones have long since arrived. */
 const MAX_FORWARDED_ASKS = 65_536
 
 /** Returns this thread's route for an actor that has moved. Routes creates the route and stores it on the address. */
@@ -26,7 +26,7 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
    * or 0. The answer to the barrier proves their delivery.
    */
   barrierTicket = 0
-  /** All frames that the route holds. `held` has the oldest of them. */
+  /** All messages that the route holds back while its actor moves. `held` has the oldest of them. */
   readonly frames: FrameQueue
   /**
    * The headers of other threads' asks without a deadline that went to `via`, and may not have arrived. If that thread is
@@ -48,7 +48,7 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   get heldBytes(): number {
     return this.frames.bytes
   }
-  /** Called before a frame goes to the next hop. */
+  /** Called before a message is forwarded to the route's next hop. Remembers asks that would be lost with that hop. */
   noteSent(frame: HeldFrame): void {
     const words = wordsOf(frame)
     if (kindIn(words[1]!) !== ASK || (words[1]! & (DEADLINE << 8)) !== 0 || words[FIRST_SENDER] === this.self) return
@@ -59,7 +59,7 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
     if (ticket === this.fence) this.forwardedAsks = []
     super.answered(ticket, kind, location, epoch)
   }
-  /** Holds frames ahead of the others. */
+  /** Holds these frames back, ahead of those that the route already holds. */
   holdAtFront(first: readonly HeldFrame[]): void {
     const { frames } = this
     const { count } = frames

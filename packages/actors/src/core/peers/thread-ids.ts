@@ -169,7 +169,7 @@ export type ThreadLocation =
 export function isOnNode(place: ThreadLocation): boolean {
   return typeof place === 'object' && place !== null && 'node' in place
 }
-/** Returns the `n` for which `thread(n)` means this thread of the node, or its replacement. */
+/** Converts an internal thread id to the `n` of `thread(n)`, which a thread shares with its replacements. */
 export function logicalThreadOf({ platform }: Pick<PeersThread, 'platform'>, id: number): number {
   for (let n = 0; id >= platform.threads && n < platform.threads; n++)
     if (platform.current(n) === platform.current(id)) return n

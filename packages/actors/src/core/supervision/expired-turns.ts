@@ -25,7 +25,7 @@ export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, tu
   revoke(cell, () => cell.core.failures.toTroupeError(error))
   if (after !== undefined) return after(error, undefined)
   const action = requestedAction(cell.loaded!.supervision, error)
-  // Troupe's internal actors restart after a timeout, and never resume.
+  // Only a user's actor resumes after a turn has timed out. Troupe's internal actors restart instead.
   if (action === 'resume' && cell.status === 'running' && !managesOwnWork(cell)) {
     if (cell.extra?.transactions === undefined) return resumeWithStateCopy(cell, error, method.name)
     cell.extra.transactions.saveWorkForNextActivation() // a persistent actor loads its state again
@@ -70,7 +70,7 @@ function tryCopyState(cell: Cell): boolean {
   }
 }
 function restartAfterStoppingHook(cell: Cell, error: TroupeError, method: string): void {
-  // An actor without a state runs no `stopping` hook.
+  // Set the state aside, so that the restart does not run the `stopping` hook a second time.
   cell.ensureExtra().previousState = cell.state
   cell.state = NO_STATE
   decide(cell, error, method, true, 'restart')

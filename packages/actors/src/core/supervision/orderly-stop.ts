@@ -11,12 +11,12 @@ import { openTurns } from '../turns/turn.ts'
 import { withTimeout } from '../timeout.ts'
 import { threadOf } from './thread.ts'
 
-/** Without a deadline, how long a stop or close waits without progress, for workflow steps, and for the store. */
+/** Without a deadline, a stop or close waits this long for progress of messages, workflow steps or the store. */
 export const STALL_TIMEOUT_MS = 10_000
 /** How long a stop waits for messages that earlier messages have caused, as actors may tell each other for ever. */
 export const FOLLOW_UP_MESSAGES_WAIT_MS = 5_000
 
-/** What a stop waits for at each actor of a tree: until its present messages are handled, or until it is idle. */
+/** What `ref.stop()` waits for at each actor of a tree: that its queued messages are handled, or that it is idle. */
 export type TreeWait = 'handled' | 'idle'
 
 /** Lists an actor and its local descendants, parents first. It is iterative, as a tree may be deeper than the stack. */
@@ -30,14 +30,14 @@ export function actorAndDescendants(top: Cell): Cell[] {
   return tree
 }
 
-/** True unless the actor and all its descendants are known to have nothing to do. */
+/** True if the actor or one of its descendants may have messages or turns that a stop must wait for. */
 export function hasTreeWorkToDrain(top: Cell): boolean {
   const mayHaveWork = (cell: Cell): boolean => isBusy(cell) || Boolean(cell.extra?.remoteChildren?.size)
   if (top.extra?.run !== undefined) return false
   return top.extra?.firstChild === undefined ? mayHaveWork(top) : actorAndDescendants(top).some(mayHaveWork)
 }
 
-/** Resolves when the tree has handled its messages, and those that these cause. */
+/** Resolves when an actor and its descendants have handled their messages, and the messages that those cause. */
 export async function drainTree(top: Cell): Promise<void> {
   let turns = await passOver(top, 'handled')
   let isLate = false
@@ -49,7 +49,7 @@ export async function drainTree(top: Cell): Promise<void> {
   isLate = true
 }
 
-/** Waits for each actor of a tree, level by level. Resolves with their `countStartedTurns`. */
+/** Waits for an actor and its descendants, level by level. Resolves with the number of turns that they have started. */
 export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
   const { calls } = threadOf(top)
   const away: Promise<number>[] = []
@@ -73,7 +73,7 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
 async function waitUntilHandledOrStalled(cell: Cell, owed: MailboxDrain): Promise<void> {
   const handled = owed.handled().then(() => true)
   for (let before = -1; before !== owed.progress || openTurns(cell).length > 0;) {
-    // After a turn has timed out, its actor may need a moment to start again.
+    // A running turn counts as progress, and so does its end: after a timeout, the actor needs a moment to restart.
     before = openTurns(cell).length > 0 ? -1 : owed.progress
     if (await withTimeout(cell.core, STALL_TIMEOUT_MS, handled)) return
   }

@@ -42,7 +42,7 @@ export function holdKeyMessagesAtRouter(cell: Cell, router = localRouterOf(cell)
   return holdKey?.(router!.state as never, cell.extra!.as!.key, cell.address.id) === true
 }
 
-/** Notes that a key's actor is about to end of its own accord, so that a `stop()` under way does not cost its messages. */
+/** Records that a key's actor stops by its own decision, so a concurrent `ref.stop()` does not drop its messages. */
 export function markSelfInitiatedStop(cell: Cell): NonNullable<Extra['stop']> {
   const stop = cell.extra!.ensureStop()
   stop.isEarly ||= !stop.isImmediate
@@ -52,20 +52,20 @@ export function markSelfInitiatedStop(cell: Cell): NonNullable<Extra['stop']> {
 const isSelfInitiatedStop = ({ stop, hasRequestedOwnStop }: Extra): boolean =>
   stop?.isEarly === true || hasRequestedOwnStop
 
-/** True if a key's actor must not stop yet, as its router may still send it messages. `stop` is then called later. */
+/** True if a key's actor must first wait for its router to stop forwarding to it. `stop` is then called later. */
 export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean {
   const { core, address, parent } = cell
   const extra = cell.extra!
   if (extra.stop === undefined || parent === undefined || core.phase.isStopping || core.phase.isRetired) return false
   if (extra.stop.routerHoldRequest !== undefined) return extra.stop.routerHoldRequest.status === 'asked'
   if (!isSelfInitiatedStop(extra) || traitsOf(parent.protocol)?.holdKey === undefined) return false
-  // Just after a move of either actor, messages are still on their way through its old thread.
+  // Just after the actor or its router has moved, messages between them may still be passing through the old thread.
   const router = localRouterOf(cell)
   if (router !== undefined && address.cell !== undefined && fenceTo(router, address) === undefined) return false
   const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>()
   extra.stop.routerHoldRequest = { status: 'asked', confirm }
   const request = [extra.as!.key, FLUSH, KEY_ACTOR_STOPPING, address.id]
-  // A shard of 0.8.0 replies with undefined.
+  // Ask the router to hold the key's messages. A shard of release 0.8.0 cannot, and replies with undefined.
   new ActorRef(parent, undefined, { deadline: DEFAULT_WORK_LIMIT_MS }).askUnknown(ROUTE, request).then(
     isHeld => isHeld === true || confirm(false),
     () => confirm(false),
@@ -89,7 +89,7 @@ export function returnMessagesToRouter(cell: Cell, why: 'stopped' | 'faulted'): 
     why !== 'faulted' && (isUnasked || (isReached && isSelfInitiatedStop(extra) && !!(holdKey ?? takeBackMail)))
   const work = transactions?.takeWorkForNextActivation(keepsMail)
   if (!keepsMail || (!hasTakenMessage && work === undefined)) return
-  // `route` takes no other built-in calls. Events go on only if their subscriptions do.
+  // Only calls that the router can route are returned to it. Events are returned only if their subscriptions continue.
   const isKept = (method: string): boolean =>
     method === HEARD ? work !== undefined : takeBackMail !== undefined || isUserCall(method)
   const routed = [interleavedQueue, cell.mailbox].flatMap(queue =>
@@ -117,7 +117,7 @@ function requeueAtLocalRouter(router: Cell, key: string, routed: readonly Routed
   for (const [message, bytes, trace] of routed.toReversed()) queue.unshift(message, bytes, trace)
   core.scheduler.enqueue(router)
 }
-/** The notice of the actor's end follows these messages, so the router has all of them before it starts the next actor. */
+/** Sends an actor's messages back to a remote router. They arrive before the notice of its end. */
 function sendToRemoteRouter(cell: Cell, routed: readonly RoutedMessage[]): void {
   const { core, address, parent, extra } = cell
   const send = (): void => {
@@ -136,7 +136,7 @@ function createRedelivery(router: Cell, { head, from, argument }: TakenMessage):
 
 type RoutedMessage = [message: TakenMessage, bytes: number, trace: unknown]
 
-/** Empties a queue, and returns the calls of others in the form in which the router has received them. */
+/** Empties a stopping actor's queue, and returns the calls of other senders in the form that its router accepts. */
 function dequeueRoutedCalls(cell: Cell, queue: Mailbox, isKept: (method: string) => boolean): RoutedMessage[] {
   const { core, address, extra } = cell
   const { methods, codec } = core.platform

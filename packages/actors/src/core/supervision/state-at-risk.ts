@@ -9,7 +9,7 @@ import type { Cell } from '../turns/cell.ts'
  */
 export function updateStateLossRisk(cell: Cell, isUnsaved = false): void {
   const { isInternal, protocol, behavior } = cell.loaded!
-  // Among Troupe's own actors, only a host with a handover has data of users that no checkpoint holds.
+  // An internal actor has no user data to lose, unless it is a host that hands data over, which no checkpoint holds.
   const isSafe = isInternal
     ? cell.extra?.handover === undefined
     : protocol.isPersistent || behavior.checkpoint === 'turn'

@@ -57,7 +57,7 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   stop.isImmediate = true
   stop.isEarly = false
   extra.run?.interrupt()
-  // Between two incarnations there is no turn to wait for.
+  // An actor that is waiting to restart has no running turn, so it can stop at once.
   if (cell.status === 'waiting' && cell.state === NO_STATE) beginStopping(cell, 'stopped', undefined)
   // If the actor's handler is running right now, the request is handled when that turn ends.
   else if (cell.turn !== core.spare) core.scheduler.enqueue(cell)
@@ -65,7 +65,7 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
 
 /** Stops the actor after its current turn, for `ctx.stop()`. */
 export function stopSelf(cell: Cell): void {
-  // A stop in `started` is a failed start, which must not repeat.
+  // `ctx.stop()` in the `started` hook counts as a failed start, so it must not lead to another start.
   const isOwn = cell.status === 'running' && (cell.extra?.stop?.isOwn ?? true)
   const isEarly = cell.status === 'running' && cell.extra?.as !== undefined && markSelfInitiatedStop(cell).isEarly
   requestStop(cell, false)
@@ -112,7 +112,7 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   setStatus(cell, 'stopping')
   cell.extra?.idleStop?.resolve(true)
   reportUndeliveredMessages(cell, error)
-  // The anchor of a group of goroutines has children before it begins.
+  // An actor that has not started can still have children: the parent of a `goAll` does.
   if (!hasBegun) return stopChildren(cell, createStopContinuation(cell, why, error))
   if (!canStopOnFastPath(cell)) return endIncarnation(cell, why, error, createStopContinuation(cell, why, error))
   turns.endContext(cell)
@@ -132,7 +132,7 @@ function canStopOnFastPath({ turn, extra, loaded }: Cell): boolean {
 function hasChildren({ extra }: Cell): boolean {
   return extra !== undefined && (extra.firstChild !== undefined || (extra.remoteChildren?.size ?? 0) > 0)
 }
-/** Creates the continuation of a stop. It is a separate function so that a synchronous stop allocates no closure. */
+/** Creates the callback that completes an actor's stop. It is separate, so a synchronous stop allocates no closure. */
 function createStopContinuation(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): () => void {
   return () => finishStopping(cell, why, error)
 }
@@ -194,7 +194,7 @@ function cancelTimers({ core, extra }: Cell): void {
   timers.clear()
 }
 
-/** Goroutines may start their successors faster than a stop can reach them, so the wait for late ones needs an end. */
+/** Goroutines may start others faster than a stop reaches them, so it stops those for only this many rounds. */
 const MAX_LATE_CHILD_STOP_ROUNDS = 3
 
 function stopChildren(cell: Cell, then: () => void): void {
@@ -207,7 +207,7 @@ function stopChildren(cell: Cell, then: () => void): void {
   let lateRounds = 0
   const childStopped = (): void => {
     if (--left > 0) return
-    // An actor stops these only now, as a starter's shield may have needed them.
+    // Stop the goroutines started during the stop only now, as their starter's `ctx.shield` may have needed them.
     const late = lateRounds++ < MAX_LATE_CHILD_STOP_ROUNDS ? (extra.lateChildren?.splice(0) ?? []) : []
     left = late.length
     for (const child of late) core.stop(child, false).then(childStopped, childStopped)
@@ -215,7 +215,7 @@ function stopChildren(cell: Cell, then: () => void): void {
     extra.lateChildren = undefined
     runUnnested(then)
   }
-  // The goroutines of a group may start others until their stop reaches them, and the group must outlast those too.
+  // The goroutines of a `goAll` may start others until they are stopped, and the `goAll` must wait for those too.
   if (extra.run !== undefined) {
     extra.run.awaitLateChild = child => {
       if (left === 0) return
@@ -223,7 +223,7 @@ function stopChildren(cell: Cell, then: () => void): void {
       core.stop(child, false).then(childStopped, childStopped)
     }
   } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
-  // An actor that stops itself drops only its own messages. A draining stop has covered its children, except on 0.8.0.
+  // An actor that stops itself lets its children drain their mailboxes. A draining stop has done that, except on 0.8.0.
   const isOwn =
     (extra.stop?.isOwn === true && !managesOwnWork(cell)) || extra.transactions?.hasWorkForNextActivation === true
   const drains = (child: Address): boolean =>
@@ -263,7 +263,7 @@ function releaseName(cell: Cell, name: string, then: () => void): void {
   extra.name = undefined
   const freed = core.names.release(name, cell.address)
   if (freed === undefined || core.phase.isStopping || core.phase.isRetired) return then()
-  // A registry that is out of reach must not hold up watchers for long. Only the callers of `stop` go on waiting.
+  // An unreachable name registry must not delay the actor's watchers for long. Only callers of `stop` keep waiting.
   const callers = extra.stop?.onStopped?.splice(0)
   for (const caller of callers ?? []) extra.stop!.onStopped!.push(() => void freed.then(caller))
   void withTimeout(core, core.limits.askDeadline, freed).then(then)

@@ -36,7 +36,7 @@ export const windowMs = ({ within = DEFAULT_WINDOW_MS }: Supervision): number =>
 export const restartDelayMs = ({ backoff = DEFAULT_BACKOFF }: Supervision, earlier: number): number =>
   backoffMs(backoff.first, earlier, backoff.longest)
 
-/** True if a behavior leaves its faults to Troupe. One that sets only the limits of restarts asks for restarts. */
+/** True if a behavior sets no supervision option. Setting only a restart limit counts as asking for restarts. */
 export const isDefaultPolicy = ({ onFault, max, within, backoff }: Supervision): boolean =>
   (onFault ?? max ?? within ?? backoff) === undefined
 

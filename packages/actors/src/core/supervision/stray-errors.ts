@@ -1,11 +1,10 @@
-// Reports the errors that no turn has caught: unhandled rejections, and uncaught exceptions on a host thread.
-//
-// Invariant: such an error is an event, and nobody's fault. Nothing says which actor has caused it.
+// Reports the errors that no turn has caught: unhandled rejections, and uncaught exceptions on a worker thread. They
+// become system events, and fail no actor, as nothing shows which actor has caused them.
 import { takeHarmless } from '../actors/harmless-rejections.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import type { SupervisionThread } from './thread.ts'
 
-/** A callback that throws in a loop would otherwise fill the main thread's queue. */
+/** Limits the reports of uncaught exceptions, or a callback that throws in a loop would flood the main thread. */
 const MAX_EXCEPTIONS_PER_SECOND = 100
 
 export function reportUnhandledRejection(core: SupervisionThread, reason: unknown): void {

@@ -69,7 +69,7 @@ export interface SupervisionThread extends ChannelThread {
   readonly nodes: ChannelThread['nodes'] & {
     /** True if any node has been lost or has left. */
     readonly someGone: boolean
-    /** The threads of other nodes that this one has had to do with. */
+    /** The threads of other nodes that this thread has been in contact with. */
     readonly met: readonly number[]
     readonly hosting: readonly NodeInfo[]
     infoOf(thread: number): NodeInfo | undefined
@@ -82,7 +82,7 @@ export interface SupervisionThread extends ChannelThread {
   readonly calls: ChannelThread['calls'] & SupervisionCalls
 }
 
-/** What the life cycle of an actor reports to a close, and asks it. core/closing/close-stages.ts describes each. */
+/** The hooks by which starting and stopping actors take part in a system's shutdown (core/closing/close-stages.ts). */
 interface CloseStagesForSupervision {
   hasCutWork: boolean
   readonly accepted: { hasReturned: boolean }

@@ -23,7 +23,7 @@ const ACTIONS: Readonly<Record<Role, Readonly<Record<Operation, Action>>>> = {
   proxy:         { drain: 'stay',      leave: 'stay',       upgrade: 'stay',       'in place': 'move',      jobs: 'stay',       retire: 'stay' },
 }
 
-/** True for the actor of a `perNode` group. It follows from the parent, so it also holds after an upgrade or a revival. */
+/** True for the actor of a `perNode` group. This is read from its parent, so it survives an upgrade or a revival. */
 export function isPerNode({ parent }: Pick<Cell, 'parent'>): boolean {
   return parent !== undefined && traitsOf(parent.protocol)?.pinsChildren === true
 }

@@ -91,7 +91,7 @@ function awaitsOnlyChannels(waits: readonly WaitNode[]): boolean {
 /** True if any code on this thread waits for a channel. */
 export const waitsForChannel = (core: ChannelThread): boolean => channelWaitsOf(core).length > 0
 
-/** Rejects all sends, receives and selects of this thread, as nothing can complete them. */
+/** Rejects all waiting sends, receives and selects of this thread, once a deadlock shows that none can complete. */
 export function rejectDeadlockedWaits(core: ChannelThread, text: string): void {
   for (const wait of channelWaitsOf(core)) wait.abandon(new AskCycle(`deadlock: ${text}`))
 }

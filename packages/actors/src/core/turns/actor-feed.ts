@@ -62,7 +62,7 @@ export interface SubscriptionWire {
   at: string
   /** Set if the subscriber's thread passes the events on (core/feeds/audience.ts). */
   readonly isShared?: true
-  /** True if a handler has made the subscription, so that it keeps its key awake. False once it no longer does. */
+  /** True if a handler has made the subscription, which then keeps its sharded key from being passivated. */
   isAwaited?: boolean
 }
 /** An actor's subscriptions to other actors' events, by the number that identifies each to its publisher. */

@@ -54,7 +54,7 @@ export class Cell implements LiveActor {
   turns = 0
   /** True if rebalancing must not move the actor. The code that spawned or last moved it sets this. */
   pinned: boolean | undefined = undefined
-  /** True if the actor is counted among those that would lose state with their thread (directory.ts). */
+  /** True if the actor is counted among those that would lose their state if this thread were terminated. */
   hasStateAtRisk = false
   init: unknown
   parent: Address | undefined
@@ -149,7 +149,7 @@ export class Cell implements LiveActor {
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
     if (extra !== undefined && extra.intake?.admits(head, mailbox.count) === false)
       return this.refuse(head, from, argument)
-    // The paced limits are the lower ones. Testing them first keeps the usual path small enough for V8 to inline.
+    // Test the lower limits, those of `ref.ready()`, first. That keeps the usual path small enough for V8 to inline.
     if (loaded === undefined || mailbox.count >= loaded.paced.capacity || mailbox.bytes + bytes > loaded.paced.bytes) {
       if (!this.#makeRoom(mailbox, head, from, argument, bytes)) return
     }
@@ -193,7 +193,7 @@ export class Cell implements LiveActor {
   get paced(): MailboxSize {
     return this.loaded?.paced ?? this.core.limits.paced
   }
-  /** True if more messages wait than a sender that awaits `ready()` would let gather. */
+  /** True if the mailbox holds more messages than `ref.ready()` lets a sender queue. */
   get hasBacklog(): boolean {
     const { mailbox, extra, paced } = this
     const isLong = (queue: Mailbox | undefined): boolean =>
@@ -215,7 +215,7 @@ export class Cell implements LiveActor {
     const servesKeys = this.extra?.group !== undefined && traitsOf(this.address.protocol)?.userKey === undefined
     return !servesKeys || queue.asks >= Math.min(MAILBOXES_PER_PROXY * capacity, this.core.platform.transit.capacity)
   }
-  /** Applies the overflow policy if the queue is at the program's limit. Returns false if the new message is refused. */
+  /** Applies the mailbox's overflow policy if the queue is full. Returns false if the new message is refused. */
   #makeRoom(queue: Mailbox, head: number, from: From, argument: unknown, bytes: number): boolean {
     const { loaded, status, core } = this
     if (core.platform.budget.words[NEARLY_FULL_FLAG_INDEX] !== 0 && this.hasBacklog)

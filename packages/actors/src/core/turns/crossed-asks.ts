@@ -23,13 +23,13 @@ import { managesOwnWork } from './work/under-way.ts'
 const MIN_WAIT_BEFORE_PROBE_MS = 700
 /** The least time between two searches of one mailbox for ask cycles. */
 const CYCLE_SEARCH_INTERVAL_MS = 150
-/** Limits the cost of a search. A cycle behind a longer backlog ends by its deadlines. */
+/** How many queued messages deadlock detection searches. A cycle behind a longer backlog ends when its asks expire. */
 const MAX_SEARCHED_MESSAGES = 65_536
 const MAX_HANDLERS_IN_CYCLE_ERROR = 8
 
-/** An ask in the mailbox of `holder`. `waiter` names the turn that has made it, and `ms` is the time that it was given. */
+/** An ask waiting in the mailbox of `holder`. `waiter` identifies the asking turn, and `ms` is the ask's deadline. */
 export type QueuedAsk = [thread: ThreadNumber, holder: ActorRef, waiter: string, ms: number]
-/** A message that follows waiting asks to find a cycle. `victim` is the ask to fail, `handlers` the turns passed. */
+/** A message that follows waiting asks to find a deadlock. `victim` is the ask to fail, `handlers` the path so far. */
 type DeadlockProbe = [origin: ActorRef, id: string, victim: QueuedAsk, handlers: string[]]
 /** A turn that waits for an ask. `ask` is the number of that ask on the turn's thread, or negative if it is not known. */
 type WaitingTurn = [actor: ActorRef, turn: number, ask: number]
@@ -44,7 +44,7 @@ const probedUntil = new WeakMap<Cell, number>()
 /** For each turn: the ids of the deadlock probes that have passed it. */
 const probeIdsByTurn = new WeakMap<Turn, Set<string>>()
 
-/** Called when an actor's ask is queued behind an open turn. Such an ask is the last step into every cycle. */
+/** Schedules deadlock detection when an ask is queued behind a running turn, as every ask cycle is closed that way. */
 export function watchForAskCycle(cell: Cell): void {
   if (!probedUntil.has(cell)) scheduleCycleSearch(cell, MIN_WAIT_BEFORE_PROBE_MS, -Infinity)
 }
@@ -111,7 +111,7 @@ function onCycleDetected(origin: Cell, victim: QueuedAsk, handlers: string[]): v
   const [{ number: thread }] = victim
   if (thread === core.platform.thread) breakCycle(core, victim, handlers)
   else core.calls.send(thread, 'breakCycle', [victim, handlers])
-  // The probe has skipped any further cycle that shares a turn with this one.
+  // Search the mailbox again, as the probe has skipped any second deadlock that shares a turn with this one.
   scheduleCycleSearch(origin, CYCLE_SEARCH_INTERVAL_MS, -Infinity)
 }
 export function breakCycle(core: TurnThread, [, holder, waiter]: QueuedAsk, handlers: readonly string[]): void {
@@ -128,10 +128,10 @@ const cellOf = ({ directory, routes }: TurnThread, { address }: ActorRef): Cell 
 const refTo = (address: Address): ActorRef => new ActorRef(address, undefined)
 const waitingTurnIdOf = ({ chain }: Asker): string => `${chain!.actor.id} ${chain!.turn}`
 const isOpenAskFromTurn = (ask: Asker | undefined): ask is Asker => ask?.chain !== undefined && !ask.settled
-/** Troupe's own actors bound their waits themselves. */
+/** True if a user's turn keeps its actor from taking other messages. Internal actors limit their own waits. */
 const isBlockingMailbox = ({ cell, method }: Turn): boolean => !method.interleave && !managesOwnWork(cell)
 
-/** Returns the open asks in an actor's mailbox that turns have made. */
+/** Returns the unanswered asks in an actor's mailbox that were sent by the turns of actors. */
 function queuedAsks({ mailbox }: Cell): Asker[] {
   const asks: Asker[] = []
   if (!mailbox?.asks) return asks

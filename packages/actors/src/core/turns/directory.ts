@@ -36,7 +36,7 @@ export class Directory {
   readonly #remote = new Map<number, SpawnRecord>()
   #observers: Observer[] | undefined = undefined
   size = 0
-  /** A shared counter that the watchdog reads: the number of actors that would lose state with this thread. */
+  /** A shared counter for the watchdog: how many actors would lose their state if this thread were terminated. */
   readonly atRisk: Int32Array
   /** On the main thread: the greatest share of its serials that any thread has used. */
   serialsUsed = 0

@@ -11,7 +11,8 @@ import type { Cell } from './cell.ts'
 import { hasMethods, replaceItems, shallowCopy } from '../values/state-parts.ts'
 
 /**
- * Each object of an initial state, with the first actor that got it. Simulated threads share objects, and so this map.
+ * Each object of an initial state, with the first actor that got it. Simulated threads share this map, like the
+ * objects.
  */
 const firstOwnerByObject = new WeakMap<object, { readonly actor: string; readonly original: object }>()
 
@@ -22,7 +23,7 @@ export function unshareInitialState(cell: Cell): void {
   cell.state = hasOnlyPrimitiveFields(state) ? { ...state } : (tryCopyPlainData(state) ?? copySharedParts(state, cell))
 }
 
-/** True for an ordinary object of primitives, which a spread copies. Many states are, so their spawns need no walk. */
+/** True for a plain object of primitives, which a spread can copy. Many initial states are, and need no deep walk. */
 function hasOnlyPrimitiveFields(state: object): boolean {
   if (Object.getPrototypeOf(state) !== Object.prototype || !Object.isExtensible(state)) return false
   for (const key of Object.getOwnPropertyNames(state)) {
@@ -35,7 +36,7 @@ function hasOnlyPrimitiveFields(state: object): boolean {
   return Object.getOwnPropertySymbols(state).length === 0
 }
 
-/** Returns a deep copy, or undefined if the state holds more than parts, primitives and refs. */
+/** Returns a deep copy of a state, or undefined if it holds anything but plain data and actor refs. */
 function tryCopyPlainData(state: object): unknown {
   const copies = new Map<object, object>()
   let isData = true
@@ -48,12 +49,12 @@ function tryCopyPlainData(state: object): unknown {
     return copy ?? item
   }
   const root = copyOf(state)
-  // A map visits what is added while it is iterated.
+  // Iterating a Map also visits the entries added meanwhile, so this loop copies the whole state without recursion.
   for (const copy of copies.values()) if (isData) replaceItems(copy, copyOf)
   return isData ? root : undefined
 }
 
-/** Copies the objects that another actor's initial state has had before. After a restart, an actor keeps its own. */
+/** Copies the objects in an initial state that another actor got first. A restarted actor keeps those that it had. */
 function copySharedParts(state: object, { address }: Cell): unknown {
   const owned = new Map<object, object>()
   const ownOf = (item: unknown): unknown => {

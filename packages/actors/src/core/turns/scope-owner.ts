@@ -1,8 +1,8 @@
-// On whose behalf a `ctx` or a system spawns actors, starts goroutines and creates channels.
+// The actor or thread on whose behalf a `ctx` or a system spawns actors, starts goroutines and creates channels.
 import type { Cell } from './cell.ts'
 import type { TurnThread } from './thread.ts'
 
-/** An actor, or just a thread for code outside actors. */
+/** The owner of new actors, goroutines and channels: an actor, or only a thread for code outside actors. */
 export interface ScopeOwner {
   readonly core: TurnThread
   readonly cell: Cell | undefined

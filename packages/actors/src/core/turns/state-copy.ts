@@ -21,7 +21,7 @@ export function shapeOfState(cell: Cell): StateShape | undefined {
   return shapeOf(behavior, cell.state, initialStateFactoryOf(cell))
 }
 
-/** Sets the state of an actor that has its init, from a copy that this version of its behavior has made. */
+/** Sets an actor's state from a copy that the same version of its behavior has made. The actor must have its init. */
 export function restoreStateFromCopy(cell: Cell, from: Pick<Protocol, 'version'>, copy: unknown): void {
   const { plain, shape } = copy instanceof ShapedState ? copy : { plain: copy, shape: undefined }
   const build = (): unknown => stateFrom(cell.loaded!, from, plain)

@@ -40,7 +40,7 @@ export interface TurnThread extends ActorThread {
   }
   readonly feeds: ActorThread['feeds'] & {
     readonly followMethod: number
-    /** Returns true if it has answered an ask to `followMethod`, which then needs no turn. */
+    /** Confirms a subscription request as it arrives. True if the request then needs no turn of the publisher. */
     tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean
   }
   readonly directory: Directory

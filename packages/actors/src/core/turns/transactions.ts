@@ -22,20 +22,20 @@ export interface ActorTransactions extends TransactionGate {
   readonly hasWork: boolean
   /** The ids of the children and goroutines whose turns were taken back. Their messages are dropped. */
   readonly disowned: ReadonlySet<string> | undefined
-  /** Guards `ctx.state` against readonly handlers, and against code outside its turn. */
+  /** Guards a persistent actor's `ctx.state` against changes by readonly handlers, and by code outside its turn. */
   readonly lateChanges: { stateForCaller(): unknown; checkAssignment(isReading: boolean): void } | undefined
   /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
   admits(queue: Mailbox): boolean
   /** Takes back a turn that the core has ended while its handler awaits. The actor starts no other on this thread. */
   takeBackEndedTurn(): void
-  /** After a timeout: saves the timers, subscriptions and other work of earlier calls for the next incarnation. */
+  /** After a timeout: saves the timers, subscriptions and other work of earlier calls for the key's next actor. */
   saveWorkForNextActivation(): void
   readonly hasWorkForNextActivation: boolean
-  /** Returns what `saveWorkForNextActivation` has set aside, as the argument of a `WAKE` for the next actor, or lets it end with this one. */
+  /** Returns the work that was saved after a timeout, to be sent to the key's next actor, or else ends that work. */
   takeWorkForNextActivation(isPassedOn: boolean): object | undefined
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */
   savepoint(): () => void
-  /** Returns or throws as `run` does, once an asynchronous schema has judged the state for the next commit. */
+  /** Calls `run`, and passes on its result or error once an asynchronous schema has validated the resulting state. */
   validated(run: () => unknown): unknown
   /**
    * Makes an emitted event part of the transaction. Subscribers get it after the commit. Throws if a durable event

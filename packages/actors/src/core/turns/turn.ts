@@ -73,7 +73,7 @@ export class Turn extends TimerNode implements TakenMessage {
   onLateEnd: ((now: number) => void) | undefined = undefined
   /** Set once a goroutine's body or a cancellable turn has called `ctx.shield`. */
   shields: Shields | undefined = undefined
-  /** Set while the turn must not end, as a subscription that it has made is not in force yet (core/feeds/confirmation.ts). */
+  /** Set while the turn must stay open, until the publisher confirms a subscription that the turn has made. */
   subscribing: Promise<void> | undefined = undefined
   #chain: Chain | undefined = undefined
 
@@ -94,7 +94,7 @@ export class Turn extends TimerNode implements TakenMessage {
     return (this.#chain ??= new Chain(this.cell.address, this.serial, this.method.name, this.asker?.chain))
   }
 
-  /** False if the turn has certainly made no ask. */
+  /** True if the turn may have sent an ask, and false if it certainly has not. */
   get hasAsked(): boolean {
     return this.#chain !== undefined
   }
@@ -147,7 +147,7 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   }
 }
 
-/** True while the actor's `started` hook runs. A handler may have that name too. */
+/** True while the actor's `started` hook runs, but not in a handler that happens to be named `started`. */
 export const isInStartedHook = ({ turn }: Cell): boolean => turn?.after !== undefined && turn.method.name === 'started'
 
 export function openTurns({ extra, turn }: Cell): Turn[] {

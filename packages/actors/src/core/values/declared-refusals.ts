@@ -78,7 +78,7 @@ export function toRefusal<T>(error: T): T | Refusal {
   const code = codeOf(error)
   if (code === undefined) return error
   const data = { ...publicPart(error, fieldsOf(error)), name: error.name }
-  // A handler that adds to another actor's refusal still only passes it on.
+  // If a handler rethrows another actor's refusal, that actor stays its source, even if the handler has added to it.
   const about = { message: error.message, ...(original && { actor: original.actor }) }
   return Object.assign(new Refusal(code, data, about), { stack: error.stack ?? '' })
 }

@@ -8,7 +8,7 @@ import { nativeKey } from './natives.ts'
 /** The objects that `asPlain` was given. Undefined until its first call, so that other programs pay for no lookups. */
 export const plainMarks: { roots: WeakSet<object> | undefined } = { roots: undefined }
 
-/** The runtime sets `isNodeClass`, as the core cannot load Node's modules. */
+/** The runtime supplies the test for Node.js's own classes here, as the core may not import Node's modules. */
 export const asPlainRuntimeHooks: { isNodeClass?: (name: string, prototype: object) => boolean } = {}
 
 /**

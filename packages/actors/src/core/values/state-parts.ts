@@ -18,13 +18,13 @@ export function shallowCopy(object: object): object | undefined {
   const isBytes = ArrayBuffer.isView(object) && !(object.buffer instanceof SharedArrayBuffer)
   return native?.deep === false && (isBytes || native.name === 'Date') ? native.copy(object) : undefined
 }
-/** A sparse array, and one with named properties, count as instances. */
+/** Returns a shallow copy of an array, or undefined for a sparse one or one with named properties. */
 function copyOfArray(array: unknown[]): unknown[] | undefined {
   const parts = partsOf(array, MAX_HOLES)
   return parts === undefined || parts.named !== undefined ? undefined : array.slice()
 }
 
-/** Replaces each item of a part by what `replace` returns. A getter or setter is passed as a function. */
+/** Replaces each element or property value of a container by `replace(item)`. Accessors are passed as functions. */
 export function replaceItems(part: object, replace: (item: unknown) => unknown): void {
   if (Array.isArray(part)) {
     return part.forEach((item: unknown, at) => {
@@ -51,7 +51,7 @@ function replaceEntries(part: Map<unknown, unknown> | Set<unknown>, replace: (it
   }
 }
 
-/** True if a plain object holds a function, which may use that very object. */
+/** True if a plain object holds a function. Such a function may refer to that very object, so it cannot be copied. */
 export function hasMethods(part: object): boolean {
   return (
     isRecord(part) &&

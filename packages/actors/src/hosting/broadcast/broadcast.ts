@@ -111,7 +111,7 @@ function sendBroadcast(
     throw refuse(`node ${nameOf(old.id)} runs an older version of Troupe, and would drop a tell; ask, or update it`)
   if (!isAsk && protocol.isPersistent && sender?.extra?.transactions !== undefined)
     throw refuse('tells between persistent actors are stored, and a broadcast cannot be; ask, or tell each key')
-  // The proxy's protocol stands in for that of the keys, whose rules do not apply to this message.
+  // A broadcast is addressed with the proxy's protocol, as the handler rules of the keys do not apply to it.
   const via = (key: string): RoutedRef =>
     new RoutedRef(group, group.protocol, key, owner, { ...limits, onLateReply: stopCollector })
   const { routers } = groupOf(group)

@@ -8,7 +8,7 @@ import type { TroupeError } from '../../core/errors.ts'
 import { declareTraits } from '../declare-traits.ts'
 import { moduleAt } from '../pool-member.ts'
 
-/** A key's reply or error. This and the other types here are sent between nodes: the field names are fixed. */
+/** One key's reply or error in a broadcast. This and the types below are sent between nodes: field names are fixed. */
 export type KeyOutcome = { readonly key: string; readonly value?: unknown; readonly error?: TroupeError }
 export interface OutcomeBatch {
   outcomes: KeyOutcome[]
@@ -19,7 +19,7 @@ export type Collector = Ref<typeof collector>
 export interface ShardBroadcastReply {
   readonly collector?: Collector
   readonly count: number
-  /** A shard gives its own id, and a proxy those of all shards. */
+  /** The ids of the shards that the broadcast has reached: a shard answers with its own, and a proxy with all. */
   readonly shardIds: readonly string[]
 }
 
@@ -54,14 +54,14 @@ export const collector = behavior(moduleAt(import.meta), {
       state.reader?.resolve()
       state.reader = undefined
     },
-    /** Replies once the collector has outcomes to take. */
+    /** Replies once the collector holds broadcast results that its reader can take. */
     wait: (ctx): void | Later<void> => (ctx.state.batches.length > 0 ? undefined : (ctx.state.reader = ctx.later())),
     take(ctx): { readonly outcomes: KeyOutcome[]; readonly hasMore: boolean } {
       const { outcomes } = ctx.state.batches.shift()!
       if ((ctx.state.untaken -= outcomes.length) === 0) ctx.stop()
       return { outcomes, hasMore: ctx.state.batches.length > 0 }
     },
-    /** The reader is still reading, perhaps from other collectors. */
+    /** Keeps the collector alive while the broadcast's reader is still reading, perhaps from other collectors. */
     keep: (ctx): void => void (ctx.state.silentMinutes = 0),
     age(ctx): void {
       if (ctx.state.reader === undefined && ++ctx.state.silentMinutes > MAX_SILENT_MINUTES + 1) ctx.stop()

@@ -27,7 +27,7 @@ import {
   type KeyOutcome,
 } from './collector.ts'
 
-/** Arguments of `FLUSH`, which a shard of 0.8.0 answers with undefined. A method and its arguments follow them. */
+/** Marks a `FLUSH` request as a broadcast to a shard's keys. The call follows. 0.8.0 answers undefined. */
 export const EACH_KEY = 'each key'
 /** Marks a broadcast for a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
 export const BROADCAST_TO_SHARDS = 'each shard'
@@ -35,7 +35,7 @@ export const BROADCAST_TO_SHARDS = 'each shard'
 /** For each number of shards: a list with one key of each shard. */
 const sampleKeysByShardCount = new Map<number, readonly string[]>()
 
-/** Returns a key for each slot. A message with that key takes the same way as those for the slot's real keys. */
+/** Returns one sample key for each of `count` shards, so a broadcast takes the same route as ordinary messages. */
 export function oneKeyPerShard(count: number): readonly string[] {
   if (sampleKeysByShardCount.has(count)) return sampleKeysByShardCount.get(count)!
   const keys = new Map<number, string>()
@@ -72,8 +72,7 @@ export function fanOut(
       queue.unshift({ head, from: ask ?? from, argument: [key, ...call] }, bytes, undefined)
     }
   }
-  // Keys run before further shards. Otherwise the calls of a whole thread would wait at once, and load the garbage
-  // collector.
+  // Run this shard's keys before further shards, or all calls of a thread would queue at once and strain the GC.
   cell.core.scheduler.runWithWakePriority(() => keys.forEach(sendTo))
   if (outcomes === undefined) return undefined
   const reply = ctx.later<ShardBroadcastReply>()
@@ -84,7 +83,7 @@ export function fanOut(
   return reply
 }
 
-/** Sends the outcomes of one fan-out to its collector, in batches. It stays on the thread of the asks. */
+/** Sends the replies of one shard's keys to the broadcast's collector actor, in batches. It never moves. */
 class OutcomeBatcher {
   readonly collector: Promise<Collector>
   readonly asks: BroadcastKeyAsk[] = []
@@ -112,7 +111,7 @@ class OutcomeBatcher {
         if (this.#batch === batch) this.#batch = undefined
         const { cell } = (ref as unknown as ActorRef).address
         if (cell === undefined) return ref.tell.add(batch)
-        // The values are copies already.
+        // The replies were already copied, so the batch is delivered without copying them again.
         const head = (this.core.platform.methods.intern('add') << METHOD_SHIFT) | ONE_ARGUMENT
         this.core.deliver(cell, head, undefined, batch, batch.bytes)
       }
@@ -124,7 +123,7 @@ class OutcomeBatcher {
   }
 }
 
-/** The ask to one key. It needs a promise and a number only if the reply is deferred, or comes from another thread. */
+/** A broadcast's ask to one key. To save memory, it has a promise and a number only for a deferred or remote reply. */
 class BroadcastKeyAsk implements Asker {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
@@ -189,7 +188,7 @@ class BroadcastKeyAsk implements Asker {
     return relay
   }
 }
-/** An ask that passes a broadcast on. A leaving node waits for its answer. */
+/** An ask that forwards a broadcast to one key. A node that leaves the cluster waits for its answer. */
 class RelayedBroadcastAsk extends Ask {
   override get isRelay(): boolean {
     return true

@@ -37,10 +37,10 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
   readonly #group: string
   readonly #limits: AskLimits
   readonly #collectors = new Set<Collector>()
-  /** For each collector that has replies: a function that lets the next batch be fetched. */
+  /** For each collector actor with unread replies: a function that starts the fetch of its next batch. */
   readonly #waitingFetches: (() => void)[] = []
   #replies: MemberReply<unknown>[] = []
-  /** The nodes and shards that have more to give. */
+  /** The number of nodes and shards from which replies to the broadcast are still expected. */
   #unfinishedSourceCount = 0
   #runningFetchCount = 0
   #status: 'unread' | 'reading' | 'closed' = 'unread'
@@ -56,7 +56,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     this.#lastKeepAliveAt = core.platform.now()
   }
 
-  /** A node whose actor has ended because the node leaves is no longer a member, so it gives no entry. */
+  /** Adds one node's reply to the stream. A node whose actor has ended because the node leaves adds no entry. */
   addNode(id: string, reply: Promise<unknown>): void {
     const key = nameOf(id)
     const isLeaving = (node: NodeInfo): boolean => node.id === id && (node.state === 'leaving' || node.state === 'left')
@@ -67,7 +67,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       error => hasLeft(error) || this.#replies.push({ key, error }),
     )
   }
-  /** `id`: that of the shard to which the broadcast was sent. If that is lost, its replacement may answer. */
+  /** Adds one shard's replies to the stream. `id` is the shard asked; if it is lost, its replacement may answer. */
   addShard(shard: number, id: string, answer: Promise<unknown>): void {
     const name = `shard ${shard} of '${this.#group}'`
     const read = async (collected: ShardBroadcastReply | undefined): Promise<void> => {
@@ -79,7 +79,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       this.#replies.push({ shard, error }),
     )
   }
-  /** Takes the answer of a proxy, whose outcomes are the answers of all shards. */
+  /** Adds the replies of all shards to the stream, given the answer of a proxy that forwarded the broadcast to each. */
   addAllShards(answer: Promise<unknown>): void {
     const read = (collected: ShardBroadcastReply): Promise<void> =>
       this.#readCollector(collected, false, outcomes => {
@@ -98,7 +98,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     })
   }
 
-  /** Takes all outcomes of a collector. With `isPaced`, it does so only as the reader needs them. */
+  /** Fetches all replies from a collector actor. With `isPaced`, it fetches as fast as the reader consumes them. */
   async #readCollector(
     { collector, count }: ShardBroadcastReply,
     isPaced: boolean,
@@ -107,7 +107,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     if (collector === undefined) return
     const { deadline = this.#core.limits.askDeadline, signal } = this.#limits
     const bound = collector as unknown as ActorRef
-    // The keys' asks end by the deadline, so the wait for their outcomes must last longer.
+    // The asks to the keys may take until the deadline, so the wait for their results gets twice as long.
     const { ask } = bound.with({ deadline: 2 * deadline, signal, lasting: true }) as unknown as Collector
     const isWanted = (): boolean => !isPaced || this.#status !== 'closed'
     if (isPaced) this.#collectors.add(collector)
@@ -158,7 +158,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       for (const collector of this.#collectors) stopCollector({ collector })
     }
   }
-  /** Throws if the whole broadcast has failed. Otherwise keeps the collectors alive. */
+  /** Throws if the whole broadcast has failed. Otherwise tells the collector actors that the reader is still there. */
   #throwIfFailedOrKeepAlive(): void {
     const { signal } = this.#limits
     if (signal?.aborted)

@@ -33,8 +33,7 @@ export function addInheritedFollowers(
   if (cell !== undefined) Feed.of(cell.core.platform, cell).inherit(followers, since)
 }
 /**
- * For a key that another node serves: sends its listeners there, unless its actor here has messages left. Returns the
- * number of that actor's latest event.
+ * Redirects a key's listeners to the node that serves it now, unless messages are left. Returns its last event number.
  */
 export function redirectListeners(ctx: Sends, ref: AnyRef): number {
   const [cell, feed] = [localCell(ctx, ref), feedOf(ctx, ref)]
@@ -49,7 +48,7 @@ export function reportMissedEvents(ctx: Sends, ref: AnyRef, isHandover: boolean)
   feed?.onChangedElsewhere(!isHandover || feed.hasUninheritedListeners)
 }
 
-/** Cancels and returns the timers that messages have set in a key's actor on this thread. One that is due stays. */
+/** Cancels and returns the timers that handlers have set in a key's local actor. A timer that is already due stays. */
 export function takeTimers(ctx: Sends, ref: AnyRef): TimerData[] {
   const extra = localCell(ctx, ref)?.extra
   return [...(extra?.timers?.values() ?? [])].flatMap(timer => {

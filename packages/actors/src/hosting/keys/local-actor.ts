@@ -29,7 +29,7 @@ export function openTurnOf(by: Sends, ref: AnyRef): number | undefined {
   return turns.length === 0 ? undefined : turns.reduce((oldest, { serial }) => Math.min(oldest, serial), Infinity)
 }
 
-/** Tells the followers of an actor of this thread that its state has changed outside its turns, as by a merge. */
+/** Notifies the subscribers of a local actor that its state changed outside its turns, as by a merge of replicas. */
 export function refreshLiveAnswers(by: Sends, ref: AnyRef): void {
   localCell(by, ref)?.extra?.feed?.onChangedElsewhere(false)
 }

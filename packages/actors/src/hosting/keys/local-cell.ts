@@ -1,4 +1,4 @@
-// Finds an actor of the caller's thread. It is apart from local-actor.ts, so that the package's entry loads no scopes.
+// Finds an actor on the caller's thread. Separate from local-actor.ts, so that the package's entry loads less code.
 import type { AnyRef } from '../../api/ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Cell } from '../../core/turns/cell.ts'

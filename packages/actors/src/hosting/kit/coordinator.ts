@@ -19,11 +19,11 @@ import { type Site, sites, stopOrphans, unpipe } from '../routing/routing.ts'
 import type { GroupSettings, KeyedHostBehaviors, RouterTable } from './definition.ts'
 
 const RETRY_DELAY_MS = 200
-/** The range of the scores by which nodes compete for a router. */
+/** The range of the rendezvous-hash scores that decide which node runs a router. */
 const RENDEZVOUS_SCORE_RANGE = 2 ** 30
 
 interface CoordinatorState extends RouterTable {
-  /** For each router, by index: the node and thread that it was last sent to. */
+  /** For each router, by index: the node and thread on which the coordinator has last placed it. */
   readonly targets: Map<number, string>
   /** The indexes of the routers that have ended, and are not replaced yet. */
   readonly lost: Set<number>
@@ -87,7 +87,7 @@ async function reconcile(ctx: CoordinatorContext, parts: KeyedHostBehaviors): Pr
   const kind = parts.router(await behaviorNamed(ctx, settings.names), settings)
   const ended = [...lost].map(index => routers[index]!)
   if (ended.length > 0) await stopOrphans(ctx, ended)
-  // A suspect node may come back, and then its routers should not have been sent away.
+  // Move no router while a node is suspected to be down, as that node may come back.
   const mayMove = sites(ctx).every(({ state }) => state !== 'suspect')
   const rounds = settings.routers.map(async (router, index) => {
     const [site, on] = chooseRouterLocation(ctx, parts, router, nodes)

@@ -48,13 +48,13 @@ export interface GroupSettings {
   readonly routers: readonly string[]
   readonly options: { readonly init?: unknown }
 }
-/** A group's routers, in the order of `settings.routers`. One that has to be spawned is undefined. */
+/** A group's routers, in the order of `settings.routers`. An entry is undefined until its router has been spawned. */
 export interface RouterTable {
   readonly settings: GroupSettings
   readonly routers: (Ref<Router> | undefined)[]
 }
 
-/** A host's definition, with the behaviors that `keyedHost` makes of it. */
+/** The definition that was passed to `keyedHost`, with the proxy, coordinator and router behaviors built from it. */
 export interface KeyedHostBehaviors {
   readonly definition: KeyedHost<GroupSettings['options']>
   proxy: Behavior<[group: string], unknown, unknown>
@@ -73,7 +73,7 @@ export function localProxy(
   return new ActorRef(core.groups.get(protocol, group).proxy, cell) as never
 }
 
-/** Ends a turn of `route` whose call has not run. An ask fails with `ran: 'no'`, and a tell becomes a dead letter. */
+/** Refuses the call that a router is handling. An ask fails with `ran: 'no'`, and a tell becomes a dead letter. */
 export function refuseCall(ctx: Context, id: string, method: string, args: unknown[], error: unknown): unknown {
   const message = messageOf(error)
   if (!(error instanceof Refusal)) ctx.log.error(`the host of ${id} has failed: ${message}`)

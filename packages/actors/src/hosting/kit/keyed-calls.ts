@@ -17,7 +17,7 @@ interface IdempotentCallRecord {
   readonly at: number
   readonly digest: string | undefined
   outcome?: Outcome
-  /** The asks that wait for the outcome. */
+  /** The repeated asks with the same idempotency key, which wait for the first call's outcome. */
   readonly waiting: Later<unknown>[]
 }
 export interface IdempotentCallTable {
@@ -29,12 +29,12 @@ type RouterContext = Context<IdempotentCallTable>
 const idempotentCallIdOf = (actorId: string, { handler, key }: RoutedCall): string =>
   JSON.stringify([actorId, handler, key!.key])
 
-/** True if the router has passed on a call with the same idempotency key. */
+/** True if the router has already forwarded a call with the same actor, handler and idempotency key. */
 export function isRepeatedCall({ calls }: IdempotentCallTable, actorId: string, call: RoutedCall): boolean {
   return call.key !== undefined && calls.has(idempotentCallIdOf(actorId, call))
 }
 
-/** Runs the turn's call, or gives it the outcome of the first one. The router's handler `settled` must be `recordCallOutcome`. */
+/** Runs a call with an idempotency key, or replies with its first outcome. The handler `settled` must record it. */
 export function runCallOnce(
   ctx: RouterContext,
   actorId: string,
@@ -60,7 +60,7 @@ export function runCallOnce(
     if (known!.outcome === undefined) known!.waiting.push(reply)
     else replyWithOutcome(reply, known!.outcome)
   } else {
-    // Detached, because a repeat may need the reply after the first caller has given up.
+    // The ask must outlive its caller, as a retry may need the reply after the first caller has given up.
     const asked = detached(actor).with({ caller: call.caller, deadline: OUTCOME_RETENTION_MS }).ask[call.handler]!(
       ...call.args,
     )

@@ -18,7 +18,7 @@ import { turnAway } from '../routing/turn-away.ts'
 import { type GroupSettings, type KeyedHostBehaviors, refuseCall, type RouterTable } from './definition.ts'
 
 const RETRY_DELAY_MS = 50
-/** How long a proxy that has never reached its group looks for it. A lost coordinator is replaced sooner. */
+/** How long a proxy searches for a group that it has never reached. A lost coordinator is replaced within this time. */
 const LOOKUP_TIMEOUT_MS = 4_000
 
 interface ProxyState {
@@ -105,7 +105,7 @@ function routerIndex(
   throw new Refusal('no-router', key, { message: `${group}/${key}: '${definition.name}' has no router for this key` })
 }
 
-/** Asks the coordinator for the table until `isDone`. Returns false if the time is up, or the system closes. */
+/** Asks the coordinator for the group's routers until `isDone`. Returns false on a timeout, or if the system closes. */
 async function fetchRouterTable(
   ctx: ProxyContext,
   parts: KeyedHostBehaviors,

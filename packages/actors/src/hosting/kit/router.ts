@@ -24,9 +24,9 @@ import { turnAway } from '../routing/turn-away.ts'
 import { type GroupSettings, type KeyedHostBehaviors, localProxy, refuseCall } from './definition.ts'
 import { isRepeatedCall, type IdempotentCallTable, recordCallOutcome, runCallOnce } from './keyed-calls.ts'
 
-/** The pause before the router again fetches the actors that have not followed it. */
+/** After a router has moved, it waits this long before it tries again to fetch the actors that stayed behind. */
 const ACTOR_FETCH_RETRY_MS = 1_000
-/** A forwarded ask is limited only by its own deadline. */
+/** The rules of a router's forwarding handlers: they interleave, and only the forwarded ask's own deadline applies. */
 const FORWARDING_HANDLER_RULES = { interleave: true, deadline: Infinity }
 
 type Actor = Ref<Record<string, (...args: unknown[]) => unknown>>
@@ -57,7 +57,7 @@ export function defineRouter(meta: ImportMeta, parts: KeyedHostBehaviors): Keyed
       ended(ctx: RouterContext, key: string): void {
         ctx.state.actors.delete(key)
         ctx.state.ending.delete(key)
-        // Messages that are released last are handled first, so those that the actor has returned precede newer ones.
+        // Released messages go to the front of the queue. Release the returned ones last, as they precede newer ones.
         for (const parked of [key, parkingKeyForReturned(key)]) keyGate(ctx, settings.group).release(parked)
       },
       settled: recordCallOutcome,
@@ -102,7 +102,7 @@ async function start(
   localProxy(ctx, parts, group).tell.open(settings)
   keyGate(ctx, group, persistentName(inner) === undefined ? 'memory' : 'stored').putBackAll()
   await openStoreFor(ctx, inner, group)
-  // A router that has lost its records stops its former actors on other threads, so that no key gets two.
+  // A router that has lost its state stops its former actors on other threads, so that no key gets two actors.
   if (why === 'revived' || why === 'restarted') await stopOrphans(ctx, [ctx.self])
   if (why !== 'moved') return
   const fetchAll = async (): Promise<boolean> => {
@@ -136,7 +136,7 @@ function route(
     ;[, method, ...args] = args as [string, string, ...unknown[]]
   }
   if (gate.tryQueueBehindSpilled(ctx, key)) return undefined
-  // The actor may have stayed behind on a node that is now lost.
+  // The key's actor may have stayed behind when the router moved, on a node that is now lost.
   if (actors.has(key) && isGone(ctx, actors.get(key)!)) ending.add(key)
   if (ending.has(key)) return gate.hold(ctx, key)
   if (!actors.has(key) && gate.parks(ctx, key)) return undefined
@@ -153,13 +153,13 @@ function route(
     return error instanceof SystemClosed ? turnAway(ctx) : refuseCall(ctx, `${group}/${key}`, method, args, error)
   }
   const actor = actors.get(key)!
-  // A persistent actor keeps its own receipts.
+  // A persistent actor deduplicates idempotency keys itself, so the router only forwards its calls.
   if (call?.key === undefined || persistentName(inner) !== undefined) return handOver(ctx, actor, method, args)
   if (rulesOf(inner, call.handler)?.readonly !== true) return runCallOnce(ctx, `${group}/${key}`, actor, call, call.key)
   return ctx.forward(actor, ...writeCall({ ...call, key: undefined })) // a read is never replayed
 }
 
-/** The message is parked until the actor has ended. Its second turn finds no actor, and replies. */
+/** Stops a key's actor. The request is parked until the actor has ended, and replies when it is handled again. */
 function stopKey(ctx: RouterContext, { group }: GroupSettings, key: string, drain: boolean): void {
   const [actor, gate] = [ctx.state.actors.get(key), keyGate(ctx, group)]
   if (gate.tryQueueBehindSpilled(ctx, key)) return
@@ -167,13 +167,13 @@ function stopKey(ctx: RouterContext, { group }: GroupSettings, key: string, drai
   if (holdKey(ctx.state, key, actor.id)) actor.stop({ drain }).catch(() => {}) // the watch reports the end
   gate.hold(ctx, key)
 }
-/** Parks the key's later messages. Returns false if its actor is another one, or was known to end. */
+/** Makes the router park a key's messages while its actor `id` stops. False if that is not the key's running actor. */
 function holdKey({ actors, ending }: RouterState, key: string, id: string): boolean {
   if (actors.get(key)?.id !== id || ending.has(key)) return false
   ending.add(key)
   return true
 }
-/** Handles `KEY_ACTOR_STOPPING`, a key's notice that it stops. The router's stop tells it that no more messages will come. */
+/** Handles the notice that a key's actor is stopping. The router's `stop()` confirms that no more messages follow. */
 function confirmKeyActorStop({ state }: RouterContext, key: string, id: string): boolean {
   holdKey(state, key, id)
   const actor = state.actors.get(key)

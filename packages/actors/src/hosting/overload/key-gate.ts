@@ -51,7 +51,7 @@ export interface ParkedMessage {
 type KeyStorage = 'memory' | 'stored' | 'evictable'
 /** What `keyGate` gives the router of a group. */
 export interface RouterGate {
-  /** Call this first, for each message to a key. If it returns true, the message waits behind others, and the turn must end. */
+  /** Call this first for each message to a key. If true, the message was queued behind spilled ones: end the turn. */
   tryQueueBehindSpilled(ctx: Sends, key: string): boolean
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
@@ -65,7 +65,7 @@ export interface RouterGate {
   has(key: string): boolean
   /** Returns the keys for which messages are parked. */
   keysWithParkedMessages(): Iterable<string>
-  /** True while messages are spilled, which a message for any key might overtake. */
+  /** True while messages wait in the overflow queue, where a new message for any key might overtake them. */
   readonly hasSpilledMessages: boolean
   /** Returns the key's messages to the router, which may then wake it. */
   release(key: string): void
@@ -114,8 +114,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
   get isCrowded(): boolean {
     const { memory, pressure, isEvictable } = this.#queue
-    // No key can be evicted to make room, so a sender could wait for ever. The process's memory budget limits it
-    // instead.
+    // With no key to evict, a sender could wait for ever, so only the process's message memory limits it.
     if (pressure === 'full' && !isEvictable) return false
     return this.count > 0 && memory.parkedBytes > CROWDED_SHARE * memory.maxParkedBytes
   }
@@ -156,7 +155,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
     turn.forwarded()
     if (cell.core.platform.budget.words[NEARLY_FULL_FLAG_INDEX] !== 0) cell.core.backpressure.markBacklogged(cell)
   }
-  /** Returns spilled messages to the router in batches, until none is left. */
+  /** Moves messages from the overflow queue back to the router in batches, until none is left. */
   #returnSpilledToRouter(spill: SpillQueue): void {
     if (spill !== this.#spillQueue) return
     if (spill.messages.count === 0) return void (this.#spillQueue = undefined)
@@ -186,13 +185,13 @@ export class KeyGate implements RouterGate, ParkedMessages {
   hold(ctx: Sends, key: string): void {
     this.#park(ctx, key)
   }
-  /** Parks the turn's message for a key. Returns undefined if the message is spilled. */
+  /** Sets the current message aside until its key is released. Returns undefined if it went to the overflow queue. */
   #park(ctx: Sends, key: string): ParkedMessage | undefined {
     const { memory } = this.#queue
     const turn = turnOf(ctx)
-    // Tells must not crowd out asks, least of all those of the handlers that they wait for.
+    // Asks may park more bytes than tells, so that tells cannot crowd out the asks that running handlers wait for.
     const maxBytes = (turn.asker === undefined ? 1 : 1 + CROWDED_SHARE) * memory.maxParkedBytes
-    // A message that has returned cannot go behind the spilled ones. There are few of those at a time.
+    // A message that came back from the overflow queue is older than all in it, so it is parked even beyond the limit.
     if (memory.parkedBytes > maxBytes && this.#spillQueue?.hasReturned(turn) !== true) {
       this.#spillTurnMessage(turn, key)
       return undefined

@@ -11,7 +11,7 @@ import { PackedQueue } from '../../core/packed-queue.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Mailbox, TakenMessage } from '../../core/turns/queues/mailbox.ts'
 
-/** Keys are counted by their hash, as a set of them would fill the heap. A key may thus wait for another one. */
+/** Overflow messages are counted by the hash of their key, as a set of keys would fill the heap. Keys may collide. */
 const KEY_HASH_BUCKETS = 16_384
 
 type SizedMessage = TakenMessage & { readonly bytes: number }
@@ -21,12 +21,12 @@ export class SpillQueue {
   readonly #cell: Cell
   readonly #queueFor: (head: number) => Mailbox
   readonly #countByKeyBucket = new Uint32Array(KEY_HASH_BUCKETS)
-  /** For each spilled message, the index of its key in `#countByKeyBucket`. */
+  /** For each message in the overflow queue: the hash bucket of its key. */
   readonly #keyBucketPerMessage: PackedQueue<never>
-  /** The messages that are older than the spilled ones, and have returned to the router. */
+  /** The messages that have gone back to the router, and so are older than all that are still in the overflow queue. */
   readonly #returnedMessages = new WeakSet<object>()
 
-  /** `queueFor` returns the router's queue for a message. */
+  /** Creates the overflow queue of a router. `queueFor` returns the router's own queue for a message's header. */
   constructor(cell: Cell, queueFor: (head: number) => Mailbox) {
     this.#cell = cell
     this.#queueFor = queueFor
@@ -34,7 +34,7 @@ export class SpillQueue {
     this.#keyBucketPerMessage = new PackedQueue(cell.core.platform.budget)
   }
 
-  /** True if a message for this key would overtake a spilled one. */
+  /** True if the overflow queue may hold an older message for this key, which `message` must not overtake. */
   precedes(key: string, message: TakenMessage): boolean {
     return this.#countByKeyBucket[slotOf(key, KEY_HASH_BUCKETS)]! > 0 && !this.hasReturned(message)
   }
@@ -51,7 +51,7 @@ export class SpillQueue {
     this.messages.push(head & ~PARCEL, from, argument, bytes)
   }
 
-  /** Returns a batch of the oldest messages to the router, unless it has yet to take older ones. */
+  /** Moves a batch of the oldest overflow messages back to the router, unless it still has the previous batch. */
   returnBatchToRouter(maxCount: number, maxBytes: number): void {
     if (this.#routerQueues.some(queue => this.#beginsWithReturnedMessage(queue))) return
     const { messages } = this
@@ -62,7 +62,7 @@ export class SpillQueue {
     for (const message of batch) this.markReturned(message)
     this.#unshift(batch)
   }
-  /** Returns all messages to the router. They pass through the ends of its queues, where they stay packed. */
+  /** Moves all overflow messages back to the router. They pass through the tails of its queues, and stay serialized. */
   returnAllToRouter(): void {
     const older: SizedMessage[] = []
     for (const queue of this.#routerQueues) while (this.#beginsWithReturnedMessage(queue)) older.push(takeFrom(queue))
@@ -89,7 +89,7 @@ export class SpillQueue {
   #unshift(messages: readonly SizedMessage[]): void {
     for (const message of messages.toReversed()) this.#queueFor(message.head).unshift(message, message.bytes, undefined)
   }
-  /** A tell is recognized by its arguments, so they must be the same objects in its turn. They were decoded once before. */
+  /** Decodes a message's arguments early, as a returned tell is recognized by the identity of its argument list. */
   #withDecodedArguments(message: SizedMessage): SizedMessage {
     if ((message.head & PARCEL) === 0) return message
     const { bytes, start, end } = message.argument as Parcel
@@ -98,7 +98,7 @@ export class SpillQueue {
   }
 }
 
-/** A routed tell has a list of arguments, as the key is one of them. */
+/** An object that identifies a message. A routed tell always has an argument list, as its key is an argument. */
 const identityOf = ({ head, from, argument }: TakenMessage): object =>
   ((head & ASKED) === 0 ? argument : from) as object
 

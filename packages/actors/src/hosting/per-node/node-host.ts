@@ -44,11 +44,11 @@ interface NodeHostState {
 }
 type NodeHostContext = Context<NodeHostState, 'ended' | 'restart' | 'invite'>
 
-/** The delay before an actor that has ended starts again without a message, and before an invitation is repeated. */
+/** The delay before a `perNode` host restarts its ended actor, and before it retries starting hosts on other nodes. */
 const RETRY_DELAY_MS = 1_000
 const REVIVED_ACTOR_POLL_MS = 5
 
-/** The behavior of each host's actor. It is kept outside the host's state, as it is not plain data. */
+/** The behavior that each `perNode` host runs. It is kept outside the host's state, as it is not plain data. */
 const behaviorByHostState = new WeakMap<NodeHostState, AnyBehavior>()
 
 export const nodeHost = behavior(moduleAt(import.meta), {
@@ -71,7 +71,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
       const actor = ensureActor(ctx)
       return actor === undefined ? turnAway(ctx) : handOver(ctx, actor, method, args)
     },
-    /** The message is held until the actor has ended. Its second turn finds no actor, and replies. */
+    /** Stops the node's actor. The request is held until the actor has ended, and replies when it is handled again. */
     stopKey(ctx, node: string, drain: boolean): void {
       const { state } = ctx
       const gate = keyGate(ctx, state.settings.group)
@@ -87,7 +87,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
       ctx.after(RETRY_DELAY_MS, 'restart')
     },
     restart: (ctx): void => void ensureActor(ctx),
-    /** Compares the settings of a spawn on this node with the host's. `taken`: an earlier spawn here had other ones. */
+    /** Compares a local spawn's settings with the host's. `taken`: an earlier spawn on this node had other settings. */
     claim(ctx, settings: NodeSettings): 'same' | 'other' | 'taken' {
       if (!isEqualValue(ctx, settings, ctx.state.settings)) return ctx.state.isClaimed ? 'taken' : 'other'
       ctx.state.isClaimed = true
@@ -97,7 +97,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
       const { settings } = ctx.state
       const [retries, task] = [retryLog(ctx), `start '${settings.group}' on all nodes`]
       const { core, cell } = receiver(ctx)
-      // The invitation runs outside turns and pipes, since a leave would wait for those while a node is unreachable.
+      // Start the other nodes' hosts outside turns and pipes, or an unreachable node would delay this node's leave.
       startHostsOnOtherNodes(threadScope(core), settings).then(
         () => retries.succeeded(task),
         (error: unknown) => {
@@ -120,7 +120,7 @@ const traits: AllTraits = { label: PER_NODE_HOST_NAME, router: true, internal: t
 const { [source]: definedAt, handlers } = nodeHost as unknown as BehaviorValue
 addTraits({ ...definedAt, handlers: Object.keys(handlers), traits })
 
-/** Holds the messages for an actor that stops itself. Returns false if the host has asked for that stop. */
+/** Holds back the messages for the node's actor while it stops itself. False if the host has requested the stop. */
 function holdKey(state: NodeHostState, _node: string, id: string): boolean {
   return state.actor?.id === id && !state.isEnding && (state.isEnding = true)
 }
@@ -142,7 +142,7 @@ function watchActor(ctx: NodeHostContext, actor: AnyRef): AnyRef {
   ctx.watch(actor, 'ended')
   return (ctx.state.actor = actor)
 }
-/** After the loss of their thread, an actor with a checkpoint comes back beside its host, which has a fresh state. */
+/** After its thread was lost, a `perNode` host restarts empty, and must find its actor, which a checkpoint revived. */
 async function adoptRevivedActor(ctx: NodeHostContext): Promise<void> {
   const { core, cell } = receiver(ctx)
   while (core.takeover.isReviving) await core.noted(core.sleep(REVIVED_ACTOR_POLL_MS), 'the revival of actors')

@@ -22,9 +22,9 @@ import type { HostingThread } from '../thread.ts'
 
 /** The key that stands for the sender's node. It is also the name of the only node of a program without a cluster. */
 export const OWN_NODE_KEY = ''
-/** The name of the host's behavior. */
+/** The behavior name of the internal actor that runs a `perNode` group's actor on one node. */
 export const PER_NODE_HOST_NAME = 'per-node host'
-/** How long a node that has the behavior may take to start its host. Shorter than the default deadline of an ask. */
+/** How long a proxy waits for a node to start its `perNode` host. Shorter than the default deadline of an ask. */
 const HOST_START_TIMEOUT_MS = 4_000
 const RETRY_DELAY_MS = 20
 
@@ -47,7 +47,7 @@ export const nodeProxy = behavior(moduleAt(import.meta), {
   handlers: {
     route: (ctx, key: string, ...call: unknown[]): void => forward(ctx, key, 'route', call),
     stopKey: (ctx, key: string, drain: boolean): void => forward(ctx, key, 'stopKey', [drain]),
-    /** Takes the result of `findHost`. */
+    /** Receives the result of the search for a node's `perNode` host: its ref, or the reason why there is none. */
     found(ctx, node: string, host: AnyRef | string): void {
       const { group, hosts } = ctx.state
       if (typeof host === 'string') {
@@ -80,7 +80,7 @@ function forward(ctx: NodeProxyContext, key: string, handler: string, args: unkn
   ctx.pipe(findHost(core, group, layersIn(behaviorOfProxy(ctx)).at(-1)!.name, node), 'found', node)
 }
 
-/** Resolves with the host of a node, or with the reason why it has none. */
+/** Resolves with the `perNode` host of the named node, or with the reason why that node has none. */
 async function findHost(core: HostingThread, group: string, base: string, name: string): Promise<AnyRef | string> {
   const { nodes, threadIds, platform, phase } = core
   const scope = threadScope(core)

@@ -51,7 +51,7 @@ export function perNode<I extends unknown[], S, H>(
   }) as never
 }
 
-/** Starts this node's host. One that another node has started with other settings is replaced. */
+/** Starts this node's `perNode` host. A host that another node has started here with other settings is replaced. */
 async function openOnThisNode(system: Opener, settings: NodeSettings): Promise<void> {
   const name = hostName(settings.group, sites(system)[0]!.id)
   const spawn = (): Promise<Ref<typeof nodeHost>> =>

@@ -5,17 +5,17 @@
 // - A snapshot lists the fields that handlers have deleted, which are therefore not taken for new ones.
 import { type FieldPath, type Fields, fieldsOf, missingFields, valueAt } from '../../core/values/fields.ts'
 
-/** A field that a state lacks, and its value in a new state. It is stored in logs. */
+/** A field that a replicated state lacks, with its value from the behavior's initial state. It is stored in logs. */
 export type FieldDefault = readonly [path: FieldPath, value: unknown]
 
-/** Stands in for an init that is not known. A `state()` that reads it throws, and so does a copy of it. */
+/** A placeholder for an unknown init argument. It throws if `state()` reads it, or if it is copied. */
 export const UNKNOWN_INIT: unknown = new Proxy(() => {}, {
   get() {
     throw new TypeError('the init is not known')
   },
 })
 
-/** An init that has every property, with which a `state()` that reads its init can still show its fields. */
+/** A fake init argument that has every property, so that a `state()` that reads its init still reveals its fields. */
 const INIT_WITH_EVERY_PROPERTY: unknown = new Proxy(() => {}, {
   get: (_, name) =>
     name === Symbol.toPrimitive ? () => 0 : name === Symbol.iterator ? () => [].values() : INIT_WITH_EVERY_PROPERTY,
@@ -23,7 +23,7 @@ const INIT_WITH_EVERY_PROPERTY: unknown = new Proxy(() => {}, {
 })
 
 export class AddedFields {
-  /** The fields of a new state. Undefined if this code cannot make one. */
+  /** The fields of the behavior's initial state. Undefined if `state()` cannot create one here. */
   #initialStateFields: Fields | undefined = undefined
   #deletedFields: readonly FieldPath[] = []
   defaults: readonly FieldDefault[] = []
@@ -31,8 +31,8 @@ export class AddedFields {
   fieldsWithoutDefault: readonly FieldPath[] = []
 
   /**
-   * Compares a state with a new one, both as plain data. Finds nothing if a callback throws. `deleted` is from the
-   * state's snapshot.
+   * Finds the fields of an initial state that `state` lacks, except the `deleted` ones. Finds none if a callback
+   * throws.
    */
   compare(
     state: () => unknown,
@@ -74,7 +74,7 @@ export class AddedFields {
     })
     this.fieldsWithoutDefault = pathsExcept(first, pathsExcept(first, second ?? []))
   }
-  /** Called when these defaults have been applied. A `restore` hook may have dropped them, so none is offered again. */
+  /** Call it once these field defaults are applied. None is offered again, even if a `restore` hook has dropped it. */
   forget(applied: readonly FieldDefault[]): void {
     const open = new Set(pathsExcept(pathsOf(this.defaults), pathsOf(applied)))
     this.defaults = this.defaults.filter(([path]) => open.has(path))

@@ -77,9 +77,9 @@ interface RecordedSnapshotWire extends StateShape {
   readonly origin: number
   /** The actor's emitted events and their subscribers; absent if it never had either. */
   readonly feed?: unknown
-  /** The init argument, for getters and the defaults of added fields. Absent up to 0.8.0, and if it is large. */
+  /** The actor's init argument, for getters and defaults of new fields. Absent up to 0.8.0, and if it is large. */
   readonly init?: unknown
-  /** The fields of a new state that handlers have deleted. */
+  /** The fields of the initial state that handlers have deleted, so a restore does not take them for new fields. */
   readonly deleted?: readonly FieldPath[]
   readonly recoveredAt?: number
   readonly restoredAt?: number
@@ -115,7 +115,7 @@ export class RecordedActor {
     if (!(routed instanceof RoutedRef)) throw new InvalidCall('RecordedActor: self is a ref of a group')
     this.#recording = new Recording(receiver(by).core, behavior as unknown as BehaviorValue, routed)
     this.grantsLeases = grantsLeases(this.#recording.cell.address.protocol)
-    // The lock server reads no globals, so a program that only takes locks keeps them as they are.
+    // The lock server uses no `Date` or `Math.random`, so a program that only takes locks keeps the original globals.
     this.#globals = this.grantsLeases ? undefined : this.#recording.core.platform.replayedGlobals
     this.#globals?.install()
   }
@@ -260,7 +260,7 @@ export class RecordedActor {
     const { feed } = cell.extra!
     const plain: RecordedSnapshotWire = { ...this.#plain(), ...(feed !== undefined && { feed: feed.data() }) }
     const shape = shapeOfState(cell)
-    // Objects without a prototype are also recorded in what the behavior's `snapshot` returns.
+    // The null prototypes must also be recorded for the objects that the behavior's `snapshot` hook has returned.
     const bare = [...objectsIn(plain.state)].filter(one => isRecord(one) && Object.getPrototypeOf(one) === null)
     const deleted = this.#addedFields.deletedFieldsIn(plain.state)
     return {
@@ -298,7 +298,7 @@ export class RecordedActor {
     const { core, cell } = recording
     if ('init' in wire) this.#setInit(wire.init)
     cell.state = restoreStateShape(wire, () => this.#stateFrom(state, version), initialStateFactoryOf(cell))
-    // `upgrade` and `restore` may spread a constant, as `state()` may.
+    // Like `state()`, the hooks `upgrade` and `restore` may return part of a module constant, which must be copied.
     if (version < this.version || recording.behavior.restore !== undefined) unshareInitialState(cell)
     this.#findAddedFields(this.#newPlainState, wire.deleted ?? [])
     recording.timers.clear()
@@ -324,7 +324,7 @@ export class RecordedActor {
   get missingDefaults(): readonly (readonly [path: readonly string[], value: unknown])[] {
     return this.#addedFields.defaults
   }
-  /** Explains why no handler may change the state until `offerInit`. Undefined unless an added field needs the init. */
+  /** Set if a new state field needs the unknown init argument: the reason why no handler may change the state yet. */
   get missingInit(): string | undefined {
     const [path] = this.#addedFields.fieldsWithoutDefault
     if (path === undefined) return undefined
@@ -340,11 +340,11 @@ export class RecordedActor {
       this.#addedFields.forget(defaults)
     }
   }
-  /** False after a restore from a snapshot that has no init, until `offerInit`. */
+  /** False after a restore from a snapshot without the actor's init argument, until `offerInit` supplies that. */
   get hasInit(): boolean {
     return this.#init !== 'unknown'
   }
-  /** Passes on the init of a later spawn. It counts only if the snapshot has none. */
+  /** Supplies the init argument of a later spawn. It is used only if the restored snapshot had none. */
   offerInit(init: unknown): void {
     if (this.#init !== 'unknown') return
     this.#setInit(init)

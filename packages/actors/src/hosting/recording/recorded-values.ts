@@ -13,7 +13,7 @@ export class ReplicatedTurnValues extends SeededValues {
     this.#recording = recording
   }
 
-  /** Replicas share no secret, so an id that they agree on could be guessed. */
+  /** Throws: replicas share no secret, so a UUID that all of them computed alike could be guessed. */
   override uuid(): never {
     throw this.#recording.refused('randomUUID()', 'make the id in the caller, and pass it as an argument')
   }

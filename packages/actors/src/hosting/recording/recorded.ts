@@ -124,7 +124,7 @@ export function tellOnce(
   if (ref instanceof RoutedRef) {
     const [outer, ...rest] = asRepeatable(ref, from, number, { handler: method, args })
     if (!ref.protocol.isPersistent || outer !== ONCE) return ref.tellOnce(from, number, outer, rest)
-    // The tell goes as an ask, which is answered after its commit.
+    // Send the tell to a persistent actor as an ask, whose reply confirms the commit.
     return (ref.with({ deadline: Infinity }) as RoutedRef).askCall(readCall(outer, rest)).then(() => {})
   }
   if (ref instanceof ActorRef) {
@@ -153,10 +153,10 @@ function asRepeatable(ref: RoutedRef, from: string, number: number, call: Routed
     const line = { actor: ref.id, level: 'warn', text, data: undefined }
     stateChecks.logOnce(line)
   }
-  // Each copy of an available actor knows the tells that it has had itself.
+  // An `available` actor deduplicates tells only if all nodes support it, and each replica knows only its own.
   if (!ref.remembers && !(hasCopies && sites.all.every(({ release }) => supports(release, 'keyHandover'))))
     return writeCall(call)
-  // A sender's name may be too long for a key, or no text. Its end is random, and the hash covers the rest.
+  // A sender's name may be too long for an idempotency key, so use its random last part and a hash of the whole.
   const key = JSON.stringify([number, from.slice(-40), new ValueHasher(undefined).hash(from)])
   return writeCall({ ...call, key: { key, age: undefined, isTell: true } })
 }

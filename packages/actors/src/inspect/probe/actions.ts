@@ -19,7 +19,7 @@ import { validArguments } from './arguments.ts'
 import { contributors } from './contributions.ts'
 import { insideOf, isHere } from './labels.ts'
 
-/** How long `end` waits for an actor's children and its `stopping` hook. */
+/** How long an operator's request to end an actor waits for that actor's children and `stopping` hook. */
 const ACTOR_END_TIMEOUT_MS = 2_000
 const END_POLL_INTERVAL_MS = 20
 

@@ -41,7 +41,7 @@ export interface ShardsWire {
 }
 export interface LockServerWire extends InspectedLocks {
   readonly server: string
-  /** Among the replicas of one server, the highest rank has the newest state. See `rankOf`. */
+  /** Orders the replicas of one lock server: the one with the highest rank has the newest state. */
   readonly rank: number
 }
 export interface SickGroupsWire {

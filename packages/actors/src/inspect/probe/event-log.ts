@@ -108,7 +108,7 @@ export class EventLog {
     const count = (this.#counts.get(kind) ?? 0) + 1
     this.#counts.set(kind, count)
     if (count > MAX_LINES_PER_SECOND) return
-    // All views know a replacement by the number of the thread that it has replaced.
+    // Log a replacement thread under the number of the thread that it has replaced, as all other views do.
     const { thread } = data as { thread?: unknown }
     const shown =
       typeof thread === 'number' ? { ...(data as object), thread: logicalThreadOf(this.#core, thread) } : data

@@ -19,7 +19,7 @@ import { decodeStoredJson, shownText, valueText, withoutLogins } from '../value-
 import type { KeyTarget, RunDetail, StepRow } from '../views.ts'
 import { MAX_LISTED_VALUE_CHARS, storedText } from './store.ts'
 
-/** An operator sees this many of a run's last steps and waits. */
+/** The dashboard shows at most this many of a workflow run's latest steps and waits. */
 const MAX_SHOWN_RUN_ENTRIES = 1_000
 
 /** The statuses of runs, those that need an operator first. A group of workflows also has limiters, with another. */

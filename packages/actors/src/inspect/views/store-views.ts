@@ -205,7 +205,7 @@ export class StoreViews {
     const next = new Date(outcome.nextAt).toISOString()
     return { message: `The reminder of ${name} skips its missed times, and is due again at ${next}.` }
   }
-  /** Returns false unless the target names a reader of durable events, and the event on which it keeps failing. */
+  /** Skips the durable event on which a reader keeps failing. False if the target names no such reader and event. */
   async #trySkipFailingEvent({ group, key, name: number }: MessageTarget): Promise<boolean> {
     const event = { reader: group, number }
     const { answers } = key === '' ? await this.#cluster.askAll('readers', null) : { answers: [] }

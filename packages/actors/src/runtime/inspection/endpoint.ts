@@ -23,7 +23,7 @@ export type Answer = { readonly value: unknown } | Failure
 export interface Failure {
   readonly code: string
   readonly message: string
-  /** True if what was asked for may take effect despite the error. Releases before 0.9 leave it out. */
+  /** True if the requested action may take effect despite the error. Releases before 0.9 omit this field. */
   readonly isInDoubt?: boolean
 }
 type Message =

@@ -60,7 +60,7 @@ export class ThreadHeartbeat {
     return this.#words.subarray(this.#at + TURN, this.#at + TURN + TURN_WORDS)
   }
 
-  /** The shared counter of the actors that would lose state with this thread. */
+  /** The shared counter of the actors that would lose their state if this thread were terminated. */
   get unsavedActorCounter(): Int32Array {
     return this.#words.subarray(this.#at + UNSAVED_ACTORS_INDEX, this.#at + UNSAVED_ACTORS_INDEX + 1)
   }
@@ -119,7 +119,7 @@ export class ThreadHeartbeat {
     return Atomics.load(this.#words, this.#at + NATIVE)
   }
 
-  /** True from the watchdog's report until it sees the next heartbeat. */
+  /** True from when the watchdog reports the thread as blocked until it sees the thread's next heartbeat. */
   get isBlocked(): boolean {
     return Atomics.load(this.#words, this.#at + BLOCKED_FLAG_INDEX) === 1
   }

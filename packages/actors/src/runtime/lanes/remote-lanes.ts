@@ -107,7 +107,7 @@ export class RemoteLanes {
     if (this.#bytes.length > MAX_SCRATCH_BYTES) this.#resize(SCRATCH_BYTES)
     return posted
   }
-  /** Returns the bytes that wait for a remote thread. */
+  /** Returns the bytes of the messages that are queued for a thread of another node. */
   backlogTo(thread: number): number {
     return this.#waiting.get(thread)?.bytes ?? 0
   }

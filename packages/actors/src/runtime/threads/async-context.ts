@@ -8,7 +8,7 @@ import { nodeFlags } from '../modules/node-flags.ts'
 
 export const asyncContext: AsyncContext = new AsyncLocalStorage<unknown>()
 
-/** Before Node.js 24, a storage that is in use slows down every promise of its thread. */
+/** False before Node.js 24, where using an AsyncLocalStorage slows down every promise of its thread. */
 export const hasCheapContext: boolean =
   !('bun' in process.versions || 'deno' in process.versions) &&
   Number.parseInt(process.versions.node) >= 24 &&

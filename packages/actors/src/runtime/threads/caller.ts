@@ -1,10 +1,10 @@
-// Names the line of the user's code that has called a replaced global.
+// Finds the line of the user's code that has called an intercepted global, such as `crypto.randomBytes`.
 import { fileURLToPath } from 'node:url'
 
-/** How many frames are searched for the user's own code, below a library that has made the call. */
+/** How many stack frames are searched for the user's own code, if a library has made the call. */
 const MAX_STACK_FRAMES = 40
 
-/** Returns the place in the user's code that has led to a call, or undefined if the console stamps a line with it. */
+/** The file and line of the user's code that has led to a call, or undefined if `console` itself has made it. */
 export function callerOf(interceptor: (...args: never[]) => unknown): string | undefined {
   const { stackTraceLimit } = Error
   const trace = { stack: '' }

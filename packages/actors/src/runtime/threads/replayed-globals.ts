@@ -23,7 +23,7 @@ interface TemporalApi {
   }
 }
 
-/** Marks a replacement. It is inherited, so a second copy of this module and this one wrap each other only once. */
+/** Tags a function that wraps a global. Wrappers inherit it, so two copies of this module wrap each other only once. */
 const REPLAY_WRAPPER_TAG = Symbol('replayed')
 const PROMISE_RACE_METHODS = ['race', 'any'] as const
 /** The clocks of `Temporal.Now`, each with the method that converts a ZonedDateTime to its result. */
@@ -45,9 +45,9 @@ const asyncContextHolder = { asyncContext }
 let valuesOfSyncCall: ReplayedValues | undefined
 /** How many workflow functions are running. At 0, reads of time and random numbers skip the async context lookup. */
 let runningWorkflowCount = 0
-/** Undoes the last `replaceDate`. */
+/** Restores the global `Date`, after it has been replaced by a getter for a workflow's replayed time. */
 let restoreDate: (() => void) | undefined
-/** Maps each `Date` constructor of other code to its wrapper that returns replayed time. */
+/** Maps each original or fake `Date` constructor to its wrapper that returns replayed time. */
 const replayWrapperByDate = new WeakMap<DateConstructor, DateConstructor>()
 
 function currentReplayedValues(): ReplayedValues | undefined {
@@ -98,12 +98,12 @@ function install(): void {
   if (replaceUuid(nodeCrypto())) updateNamedImports()
 }
 
-/** Removes the getter of `Date`, which slows each use of it, and on which the mocks of test runners may fail. */
+/** Removes the getter for the global `Date` after a workflow has run. It slows each use, and can break test mocks. */
 function endWorkflowReplay(): void {
   if (--runningWorkflowCount === 0) restoreDate?.()
 }
 
-/** Returns true if it has wrapped the function, and false if that is wrapped already. */
+/** Wraps a source of random bytes, so that its use in a workflow is reported. False if it is wrapped already. */
 function wrapToReportRandomBytes<Name extends string>(owner: Record<Name, AnyFunction>, name: Name): boolean {
   const draw = owner[name]
   if (REPLAY_WRAPPER_TAG in draw) return false
@@ -141,7 +141,7 @@ function replaceUuid(owner: { randomUUID: AnyFunction }): boolean {
   return replace(owner, 'randomUUID', (...args) => currentReplayedValues()?.uuid() ?? randomUUID.apply(owner, args))
 }
 
-/** The replacement inherits from the function that it wraps, so a test's spy keeps its properties. */
+/** Replaces `owner[name]` by a wrapper that inherits from the original, so that a test's spy keeps its properties. */
 function replace<Name extends string>(owner: Record<Name, AnyFunction>, name: Name, wrapper: AnyFunction): boolean {
   const value = Object.defineProperty(markAsWrapper(wrapper, owner[name]), 'name', { value: name })
   return Reflect.defineProperty(owner, name, { value, writable: true, configurable: true })
@@ -165,7 +165,7 @@ function replaceDate(): void {
   }
   Reflect.defineProperty(globalThis, 'Date', {
     get,
-    // Some test runners restore the descriptor that they have found, so an assignment must not change this getter.
+    // Some test runners save and restore the descriptor of `Date`, so an assignment must leave this getter as it is.
     set(value: unknown) {
       Object.defineProperty(globalThis, 'Date', { value, writable: true })
     },

@@ -3,7 +3,7 @@
 // Invariant: an exception that escapes from Troupe's own work still ends the thread, whose tables may be damaged.
 const fatalErrors = new WeakSet<object>()
 
-/** Marks an exception as Troupe's own, and returns it. */
+/** Marks an exception as coming from Troupe's own code, so that it still ends the thread. Returns the exception. */
 export function markFatal(error: unknown): unknown {
   if (error instanceof Object) fatalErrors.add(error)
   return error
@@ -11,7 +11,7 @@ export function markFatal(error: unknown): unknown {
 
 export function onUncaughtException(report: (error: unknown) => void): void {
   process.on('uncaughtException', report)
-  // Node.js calls the monitors first, and then ends a thread that has no listener.
+  // Node.js calls `uncaughtExceptionMonitor` first, and then ends the thread unless `uncaughtException` has a listener.
   process.prependListener('uncaughtExceptionMonitor', error => {
     if (fatalErrors.has(error)) process.off('uncaughtException', report)
   })

@@ -2,7 +2,7 @@
 import * as timers from 'node:timers'
 import * as timerPromises from 'node:timers/promises'
 
-/** Node.js can only update the imports of all its modules. Those of timers must not keep a test's fakes for good. */
+/** Makes named imports of Node's modules see replaced exports. Those of timers must not keep a test's fakes. */
 export function updateNamedImports(): void {
   const modules = [timers, timerPromises] as unknown as { readonly default: object }[]
   const fakes = modules.flatMap(({ default: exports, ...imports }) =>

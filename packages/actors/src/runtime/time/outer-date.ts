@@ -4,7 +4,7 @@ import { machineTime } from './real-time.ts'
 /** Maps each `Date` wrapper that returns replayed time to the constructor that it wraps. */
 export const originalDateByWrapper: WeakMap<DateConstructor, DateConstructor> = new WeakMap()
 
-/** The global `Date` as all other code sees it. It may be a test's fake. */
+/** Returns the global `Date` without the wrapper for replayed time. It may be a test's fake. */
 export function unwrappedDate(): DateConstructor {
   const { Date: date } = globalThis
   return date.now === machineTime ? date : (originalDateByWrapper.get(date) ?? date)

@@ -21,7 +21,7 @@ export interface WatchLimits {
    */
   readonly blockedAfter: number
   readonly endBlockedAfter: number
-  /** True if a thread is not declared lost while any of its actors would lose state. */
+  /** True if the watchdog must not terminate a blocked thread while any of its actors would lose state. */
   readonly keepsThreadsWithUnsavedState?: boolean
   /** True if stall time also counts while the inspector is open. */
   readonly endWhileInspected: boolean

@@ -18,7 +18,7 @@ import { isFailedRead, reasonWithCode } from './sqlite/result-codes.ts'
 
 /** Makes the backup copy all pages in one step, from one snapshot. A write between steps would restart it. */
 const PAGES_PER_STEP = 2 ** 31 - 1
-/** Marks a file as one without a log, which SQLite can read on a read-only disk. A draft is synced once, at its end. */
+/** Turns off a backup's write-ahead log, so that it opens on a read-only disk. The file is synced once, at the end. */
 const DISABLE_WAL_PRAGMAS = 'pragma journal_mode = memory; pragma synchronous = off'
 
 /**
@@ -33,7 +33,7 @@ export async function backupStore(store: StoreDescription, file: string): Promis
   if (await lstat(path).catch(() => undefined))
     throw new InvalidCall(`backupStore: ${path} exists already; name a new file`)
   const writeDraft = async (draft: string): Promise<void> => {
-    // SQLite would create a file that all users can read
+    // create the file here with mode 0600, as SQLite would create one that all users can read
     const handle = await open(draft, 'wx', 0o600)
     try {
       await (store.kind === 'sqlite'
@@ -54,7 +54,7 @@ async function backUpSqliteFile(from: string, draft: string): Promise<void> {
   const { backup, DatabaseSync } = await import('node:sqlite')
   const source = await SqliteFile.openExisting(from)
   try {
-    // `backup` runs on another thread, but Node.js before 22.16 lacks it
+    // `sqlite.backup` runs on another thread, but Node.js before 22.16 lacks it, so fall back to `vacuum into`
     if (backup === undefined) source.run('vacuum into ?', draft)
     else await backup(source.database, draft, { rate: PAGES_PER_STEP })
   } catch (error) {
@@ -64,7 +64,7 @@ async function backUpSqliteFile(from: string, draft: string): Promise<void> {
   }
   const copy = new DatabaseSync(toNamespacedPath(draft))
   try {
-    // A backup that is copied over the original file has its inode, so only this shows the restore (`SMALL_COUNTER_LIMIT`).
+    // Mark the file as a backup: copied over the original, it has the same inode, so only this shows the restore.
     copy.exec(`${DISABLE_WAL_PRAGMAS}; update store set origin = 'at a backup'`)
   } finally {
     copy.close()

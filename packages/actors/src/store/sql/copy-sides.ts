@@ -80,14 +80,14 @@ export async function openSide(
   }
 }
 
-/** Opens a store without a log, such as a backup, for reading, as its disk may be read-only. Undefined for any other. */
+/** Opens a SQLite store without a write-ahead log, such as a backup, read-only. Undefined for any other store. */
 async function openBackupForCopy(path: string): Promise<CopySide | undefined> {
   const file = await SqliteFile.openReadOnly(path)
   if (file.get<{ journal_mode: string }>('pragma journal_mode')!.journal_mode === 'wal') {
     file.close()
     return undefined
   }
-  // a node that opens the file needs a log, which this reader's lock prevents
+  // hold a read lock, which keeps a node from opening the file, as that node would have to create a write-ahead log
   return { ...sqliteSide(file), lock: () => file.explained(() => file.database.exec('begin; select 1 from store')) }
 }
 

@@ -81,14 +81,14 @@ export async function copySnapshot(from: PostgresDescription, target: CopySide):
     await source.query('set local statement_timeout = 0; set local idle_in_transaction_session_timeout = 0')
     await checkKnownFormat('backupStore', source)
     for (const table of TABLES) await copyTable(table, source, target)
-    // a sequence is outside of snapshots, so the counter is above all copied numbers
+    // PostgreSQL sequences ignore snapshots, so the counter read now is above all numbers that were copied
     await target.commit(await source.counter(), 'at a backup')
   } finally {
     source.close()
   }
 }
 
-/** A newer format may hold more than this release would copy. */
+/** Throws if the store has a newer format than this release knows, as a copy could miss some of its data. */
 async function checkKnownFormat(call: string, source: CopySide): Promise<void> {
   const [stored] = await source.query<{ format: number }>(`select format from ${source.prefix}store`)
   if (stored!.format > source.knownFormat)

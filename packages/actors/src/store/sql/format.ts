@@ -23,7 +23,7 @@ export function checkFormat(record: StoreRecord | undefined, known: number, loca
   )
 }
 
-/** A part of the store cannot be read. The other parts may be sound. */
+/** A part of the database cannot be read. The other parts may be intact. */
 export class StoreDamaged extends StoreUnusable {}
 
 export function damaged(location: string, reason: string): StoreUnusable {

@@ -6,7 +6,7 @@ import type { ResourceLimits } from '../../runtime/threads/workers.ts'
 import type { PoolSettings } from './offload-options.ts'
 
 const MEMORY_PER_THREAD_MB = 512
-/** The share of the host threads, or of the pool of `run`. The rest is for the main thread, young generations, buffers and code. */
+/** The share of memory for the workers' heaps. The rest is for the main thread, young objects, buffers and code. */
 const HEAP_SHARE = 0.6
 const MIN_HEAP_MB = 128
 /** V8 needs room for two semi-spaces in the old generation. At this share, a heap has it up to the `warning` mark. */

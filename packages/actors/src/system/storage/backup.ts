@@ -31,7 +31,7 @@ export function backUp(
   return writeBackup(system, folder, save, options)
 }
 
-/** Has `write` add the program's files to the folder, and syncs them. */
+/** Calls the program's `onBackup` hook `write` to add its own files to the backup folder, and syncs those files. */
 async function addProgramFiles(folder: string, write: (folder: string) => unknown): Promise<void> {
   makeDirectory(folder)
   await write(folder)
@@ -52,7 +52,7 @@ async function syncFile(path: string): Promise<void> {
   }
 }
 
-/** Outside a cluster, all that a `dataDir` has besides the store's `file` is the program's. */
+/** Lists the files in a standalone `dataDir` other than the store's `file`. They are the program's own. */
 async function listFilesOutsideStore(file: string | undefined, dataDir: string | undefined): Promise<Partial<Backup>> {
   if (dataDir === undefined || !existsSync(dataDir)) return {}
   const others = (await readdir(dataDir)).filter(name => file === undefined || !isPartOf(file, dataDir, name))

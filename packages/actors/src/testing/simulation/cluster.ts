@@ -39,9 +39,9 @@ export interface SimClusterOptions
   readonly disks?: 'from the start' | 'on demand' | undefined
   /** The names of the first nodes, if they are not a, b, c and so on. */
   readonly names?: readonly (string | undefined)[]
-  /** Implements `restart` of the nodes' systems. */
+  /** Restarts the whole simulated cluster. It implements `restart` of each node's system. */
   readonly restart?: () => Simulation
-  /** Prepares the world of each node that starts. */
+  /** Called with the simulated environment of each node that starts, to prepare it. */
   readonly onStart?: (world: World) => void
 }
 
@@ -343,7 +343,7 @@ export class SimCluster {
     await this.prepare(node)
     return node
   }
-  /** Does what `createSystem` does once a node is a member. */
+  /** Finishes the start of a simulated node that has joined its cluster, as `createSystem` does for a real one. */
   async prepare(node: SimNode): Promise<void> {
     const { disks, onStart } = this.#options
     if (node.status !== 'runs') return
@@ -384,7 +384,7 @@ export class SimCluster {
     }
   }
 
-  /** Closes all nodes at the end of a test, which has no use for the messages that are left. */
+  /** Closes all simulated nodes at the end of a test, and drops the messages that are still queued. */
   async close(): Promise<void> {
     this.#isEnding = true
     for (const node of this.members) node.isClosingWithCluster = true

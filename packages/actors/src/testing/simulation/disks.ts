@@ -10,7 +10,7 @@ import type { SimThread } from './thread.ts'
 import { currentScope } from './waiting.ts'
 
 export const dataDirOf = (node: string): string => `/simulated/${node}`
-/** A host may have built the path with `path.join` on Windows. */
+/** Normalizes a path to forward slashes, as a host may have built it with `path.join` on Windows. */
 const withForwardSlashes = (path: string): string => path.replaceAll('\\', '/')
 
 export class SimDisks implements SimulatedFolders {
@@ -39,7 +39,7 @@ export class SimDisks implements SimulatedFolders {
   }
 }
 
-/** A lost thread never gets the callback, and a blocked one gets it late. */
+/** Calls `run` after a simulated disk delay: never if the thread is lost, and late if it is blocked. */
 async function afterDiskDelay(thread: SimThread, run: () => void): Promise<void> {
   const { world } = thread
   thread.pendingDiskCallbacks++

@@ -149,7 +149,7 @@ export class Disturber {
   }
   async #addGuest(): Promise<void> {
     const cluster = this.#cluster!
-    // A guest with data on its disks returns under its name, or each leave would cost a group a durable replica.
+    // An added node with data on disk rejoins under its old name, or each leave would cost a group a durable replica.
     const last = this.#guests.at(-1)?.name
     const hasData = this.#scheduler.disks.paths.some(path => path.startsWith(`${dataDirOf(last ?? '')}/`))
     const joined = cluster.join(cluster.nodes[0]!.world.count, hasData ? last : `guest${this.#guests.length + 1}`)

@@ -28,7 +28,7 @@ export class SimLane {
   readonly #limits: SimLaneLimits
   protected readonly user: SimFrame[] = []
   protected readonly system: SimFrame[] = []
-  /** The budget of the sending thread, which counts the user frames. */
+  /** The sending thread's account of message memory, to which this lane's queued user messages are charged. */
   budget: MessageBudget | undefined
   #userBytes = 0
   #lastUser = 0

@@ -21,7 +21,7 @@ export class SimLogicalThreads implements LogicalThreads {
   readonly hasFreeSlot = true
   readonly #world: World
   readonly #rules: ThreadRules
-  /** The threads that were reported as blocked. */
+  /** The simulated threads that the watchdog has reported as blocked. */
   readonly #reportedBlockedThreads = new Set<SimThread>()
   /** The replacement of each lost or retiring thread, including replacements that are still starting. */
   readonly #successors = new Map<number, number>()

@@ -29,7 +29,7 @@ export class SimNodeStore implements StoreUser {
   readonly #world: World
   readonly #database: SimDatabase
   readonly #connections = new Map<SimThread, StoreConnection>()
-  /** The latest notice of a rewind to each thread. */
+  /** For each thread: the pending delivery of the latest notice that the store has lost commits. */
   readonly #rewindNoticeByThread = new Map<SimThread, Promise<void>>()
   #service: StoreService | undefined
 
@@ -117,7 +117,7 @@ export class SimNodeStore implements StoreUser {
       return await (this.#service ??= this.#startService()).call(name, args)
     } finally {
       await this.#travel(thread)
-      // A real port keeps the order, so no answer overtakes the notice of a rewind.
+      // Keep the order of a real message port: no answer may overtake the notice that the store has lost commits.
       if (this.#rewindNoticeByThread.has(thread)) await this.#rewindNoticeByThread.get(thread)
     }
   }

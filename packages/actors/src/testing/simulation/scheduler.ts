@@ -277,8 +277,7 @@ export class SimScheduler {
   }
 
   /**
-   * Reports an unhandled rejection of an actor as its thread would, or fails the simulation if the callback caused
-   * it.
+   * Emits an actor's unhandled rejection as an event, or fails the simulation if the test's own callback has caused it.
    */
   #blame(reason: unknown): void {
     const scope = currentScope()

@@ -337,7 +337,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   [Symbol.asyncDispose](): Promise<void> {
     return this.dispose()
   }
-  /** The end of a test passes `options`, as it has no use for the messages that are left. */
+  /** Closes the simulated system. The end of a test passes `options` to drop the messages that are still queued. */
   async dispose(options?: CloseOptions): Promise<void> {
     if (!this.#world.store.hasCrashed) await trackWait('the close of the system', this.#shutdown.dispose(options))
   }

@@ -30,7 +30,7 @@ type Substitute = (from: Substitutes, real: () => unknown, args: unknown[]) => u
 type InterceptedGlobal = readonly [owner: object, member: string, name: string, substitute?: Substitute]
 
 const TIMERS = ['setTimeout', 'setInterval']
-/** The reads whose values a run repeats in each replay. */
+/** The clock and random functions that are safe in a workflow, as each replay gets the same values from them. */
 const REPLAYED_READS = new Set(['Date()', 'new Date()', 'Date.now()', 'Math.random()', 'crypto.randomUUID()'])
 
 const readers = new AsyncLocalStorage<Reader | undefined>()

@@ -14,7 +14,7 @@ import type { FailedAttempt, RunKey, StepKind, StepStatus, TimelineEntry, Timeli
 import { stackOf, type Thrown } from '../thrown.ts'
 
 export const INPUT_ROW = 'input'
-/** The input with which a run has started, once `continueAsNew` has replaced it. */
+/** The key of the row that keeps a workflow run's original input, once `continueAsNew` has replaced that input. */
 export const FIRST_INPUT_ROW = 'input/first'
 export const ENTRY_PREFIX = 'step/'
 const EARLIER_PREFIX = 'earlier/'
@@ -59,7 +59,7 @@ export interface GroupWait {
   readonly triedAt: number
 }
 
-/** The index and the end of an entry. The time and the random numbers that follow its outcome depend on them. */
+/** A point in a workflow's journal: an entry's index and end time. Replayed time and random numbers depend on it. */
 export type Moment = readonly [index: number, time: number]
 
 export const momentOf = ({ moment, index, endedAt }: JournalEntry): Moment => moment ?? [index, endedAt!]
@@ -113,7 +113,7 @@ export interface JournalEntry extends CallId {
   /** In a retry: the id of the earlier call that this one stands for, and the idempotency key that it takes over. */
   redoes?: number
   key?: string
-  /** In a retry: the moment of the earlier call, so that the function draws the ids that its finished steps have used. */
+  /** In a retried run: the journal position of the original call, so the workflow draws the same UUIDs as before. */
   moment?: Moment
   /** Grows each time that the step's refused calls of actors are to run again (step-keys.ts). */
   renewals?: number

@@ -10,7 +10,7 @@ import type { TryOut } from './replay.ts'
 import { planRetry } from '../retries/retry-plan.ts'
 import type { RunStore } from '../run-store.ts'
 
-/** If the code does not fit the journal that a retry starts from, or it needs force, that journal stays, and `mismatch` says why. */
+/** Loads a run's journal. If a retry does not fit the code or needs `force`, it is kept, and `mismatch` says why. */
 export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Journal & { readonly mismatch?: string }> {
   const { keyData } = store
   const rows = await keyData.readRows({ limit: Infinity })

@@ -76,7 +76,7 @@ async function changeRuns(
   if (change !== 'retry') checkOptions(`${change}Runs`, options, ['where'])
   const { store } = PersistentThread.of(refs.group.core as StoringThread)
   const { status, others } = checkWhere(refs, change, { ...options.where })
-  // No run is changed until the index can name them all.
+  // Wait for a complete index first, so that no run is changed unless all matching runs can be found.
   if (Object.keys(others).length > 0)
     await findKeys(group as Keyed<unknown>, { where: { ...others, status }, limit: 1 })
   return await changeAllPages(page =>

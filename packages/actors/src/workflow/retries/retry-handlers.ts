@@ -48,7 +48,7 @@ export async function retry(run: Resident, options: RetryOptions = {}): Promise<
   return true
 }
 
-/** A child that its parent retries has no caller to refuse, and gets stuck instead (rewind.ts). */
+/** Refuses a retry that would skip compensated steps. A child that its parent retries gets stuck (rewind.ts). */
 async function refuseIfCompensated({ keyData, state }: Resident): Promise<void> {
   const rows = await keyData.readRows({ limit: Infinity })
   const journal = readJournal(rows, text => keyData.decodeDetached(text), state.retries)
@@ -100,7 +100,7 @@ function startOver(run: Resident): void {
   if (!state.isRewinding) {
     state.retries = (state.retries ?? 0) + 1
     const failure = failureOf(state)
-    // the function of a run that starts from its top draws new values
+    // a run that restarts from the beginning gets a new random seed and start time
     if (failure === undefined) for (const field of ['seed', 'firstBeganAt'] as const) delete state[field]
     else Object.assign(state, { failure }, state.beganAt && { firstBeganAt: state.firstBeganAt ?? state.beganAt })
   }

@@ -20,7 +20,7 @@ export interface RetryPlan {
   readonly calls: readonly EarlierCall[]
   /** The entries up to the first failure. Today's code must come to them, or it might repeat them by other names. */
   readonly mustFit: readonly JournalEntry[]
-  /** Why the retry must be forced: a `catch` or `finally` may have taken back work that it counts as done. */
+  /** Set if the retry needs `force`: says that a `catch` or `finally` may have undone steps that it would skip. */
   readonly objection: string | undefined
 }
 
@@ -63,7 +63,7 @@ function markSharedChildren(calls: readonly EarlierCall[]): EarlierCall[] {
 
 /** A journal cannot tell a compensation from a notification, so repeating the earlier steps could do them twice. */
 function findCompensation(history: History): string | undefined {
-  // the retry before was forced, or took over nothing of the kind
+  // only compensations since the previous retry count, as that retry was forced or skipped no compensated step
   const reaction = history.reactions.values().find(entry => history.isInEffect(entry) && entry.redoes === undefined)
   if (reaction === undefined) return undefined
   const skipped = history.entries

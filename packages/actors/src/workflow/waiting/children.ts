@@ -23,7 +23,7 @@ export interface ChildStart {
   readonly input: unknown
   /** In a retry: true if another call has started the child, whose journal need not fit this input. */
   readonly keepsInput?: boolean
-  /** True in a retry that was forced. */
+  /** True if the parent run is in a retry with `force`, which applies to this child too. */
   readonly isForced?: true
   readonly parent: Watcher
   /** False if the parent does not wait for the child's end. */

@@ -27,7 +27,7 @@ export class UnheardSignals {
   /** True if the latest outcome is the signal of the last suspect. */
   #isLatestSuspect = false
   #lastCallRound = 0
-  /** True once a race is decided whose losers races.ts cannot see. Until then, each suspect is a branch that is needed. */
+  /** True once a `Promise.race` has ended whose losing branches cannot be tracked, and may still consume a signal. */
   #hasUntrackedRaceLosers = false
 
   constructor(onLost: (why: string) => void) {

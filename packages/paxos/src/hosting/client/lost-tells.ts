@@ -26,7 +26,7 @@ export function rejectCall(ctx: ProxyContext, call: Partial<PendingWrite>, error
     report(ctx, call, 'lost', { detail: error.message, ran: error.ran })
 }
 
-/** The sender of a numbered tell repeats it, so it is not lost with the proxy. */
+/** True for a queued tell that would be lost with the proxy. A numbered tell is not, as its sender repeats it. */
 export const isPendingTell = ({ reply, command, isNumbered }: Partial<PendingWrite>): boolean =>
   reply === undefined && command !== undefined && isNumbered !== true
 

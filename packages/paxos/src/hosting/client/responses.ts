@@ -13,7 +13,7 @@ import { takeProbe } from './numbered-tells.ts'
 import type { CallKind } from './window.ts'
 import type { ReplicaResponse } from '../replica-messages.ts'
 
-/** The outcomes that prove that one send of a call was not applied. */
+/** The responses of a replica that prove that it has not applied this attempt of a call. */
 const NOT_APPLIED_OUTCOMES = new Set<Outcome<Sealed>['kind']>(['not-leader', 'full', 'early', 'expired'])
 
 /** Handles one response from a replica. Returns true if it shows that the replica does not lead. */
@@ -26,7 +26,7 @@ export function handleResponse(ctx: ProxyContext, [what, number, outcome, sessio
   if (what === 'read') return handleReadResponse(ctx, number, outcome)
   if (what === 'open') {
     state.isOpening = false
-    // ignore a second session, opened by a retry: the numbers continue in the first
+    // a retry may have opened a second session. Ignore it, as the call numbers continue in the first
     if (outcome.kind === 'opened' && state.session === 0) state.session = outcome.session
     scheduleFlush(ctx)
     return false

@@ -52,7 +52,7 @@ export function enqueue(
     handler,
   })
 }
-/** Queues a command of the proxy itself, for which no caller waits. */
+/** Queues a command that the proxy sends for itself, and for which no caller waits. */
 export function enqueueProxyCommand(ctx: ProxyContext, command: Command): void {
   enqueue(ctx, seal(ctx, command), undefined, Infinity)
 }
@@ -88,7 +88,7 @@ export function sendStaleReads({ reading, contacts }: ProxyState): void {
     contacts[read.tries % contacts.length]!.tell.read(number, read.query, true)
   }
 }
-/** Gives numbers to the writes of the backlog for which the window has room. */
+/** Assigns sequence numbers to the queued writes, as far as the limit of calls in flight allows. */
 function assignWriteNumbers(ctx: ProxyContext): void {
   const { state } = ctx
   const { backlog, pending } = state

@@ -150,7 +150,7 @@ export class TellSender {
       return []
     })
   }
-  /** A persistent receiver knows a repeat. One that has refused the tell, or cannot run it, must not hold up the queue. */
+  /** True if a failed tell to a persistent actor must be resent, which is safe. A refused one must not block others. */
   #mustResendToPersistentActor({ to, tell }: Addressed, error: Error): boolean {
     const hasStopped = error instanceof ActorStopped && error.cause === undefined
     if (hasStopped || TRANSIENT_ERRORS.some(kind => error instanceof kind && error.ran !== 'yes')) return true

@@ -67,11 +67,11 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
    * against them.
    */
   isAuthor = false
-  /** Tells whether this replica leads, and is applying what earlier leaders have proposed. */
+  /** Returns true while this replica is a new leader that is still applying the entries of earlier leaders. */
   isTakingOver = (): boolean => false
-  /** True from filling in the defaults of added fields until the guard has taken a snapshot of the result. */
+  /** True from when new state fields get their defaults until a snapshot of the result has been taken. */
   hasUnsnapshottedDefaults = false
-  /** The `fill` that precedes an entry, by this leader's choice or by a checksum. */
+  /** The command that gives new state fields their defaults just before a log entry, as leader or checksum say. */
   #defaultsBeforeEntry: Checksum['fill'] = undefined
   readonly reports = new ReportQueue(() => this.isAuthor)
   /**
@@ -141,13 +141,13 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     if (this.#expected.length > 0) this.#verify()
     return reply
   }
-  /** A call that a lost leader has left in the log precedes the next leader's `fill`, and would compute with undefined. */
+  /** True if new fields need their defaults before a call that a lost leader has logged, which would read undefined. */
   #mustFillDefaultsEarly(): boolean {
     if (this.#group.actor.missingDefaults.length === 0 || this.divergence !== undefined) return false
     return this.#expected.length === 0 && this.#defaultsBeforeEntry?.[0] !== this.#slot && this.isTakingOver()
   }
   /**
-   * At a takeover without the init, discards the results of calls that ran before new state fields had their defaults.
+   * For a new leader without the init argument: discards the results of calls that ran before new fields had defaults.
    */
   discardResultsWithoutDefaults(): void {
     if (this.#group.actor.missingInit === undefined || this.isVerified || this.divergence !== undefined) return

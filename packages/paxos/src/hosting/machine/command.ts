@@ -75,7 +75,7 @@ export interface Checksum {
    * Why the leader cannot snapshot its state. If newer code later cannot replay the log, its error message quotes this.
    */
   readonly unstorable?: string
-  /** A `fill` that the leader has applied just before the entry of this slot, which an earlier leader had proposed. */
+  /** The defaults of new state fields, which the leader applied just before an earlier leader's entry in this slot. */
   readonly fill?: readonly [slot: number, command: Sealed]
 }
 

@@ -64,7 +64,7 @@ const DEFERRED_REPLY_RETENTION_MS = 3_600_000
  * duplicates. It exceeds any count of tells that the saved state may have missed.
  */
 const TELLS_SKIPPED = 2 ** 32
-/** The name under which checksums list an entry that fills in defaults. */
+/** The name under which checksums list the log entry that gives new state fields their defaults. */
 export const FILL_DEFAULTS_TURN_NAME = '~fill'
 
 export class GroupMachine implements Machine<Sealed, Sealed> {
@@ -73,7 +73,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   #actor: RecordedActor
   #hasBegun = false
   #key = ''
-  /** The init of the latest spawn. It outlasts a snapshot without one, as replicas of 0.8.0 send. */
+  /** The init argument of the latest spawn. It is kept when a snapshot without one arrives, as from 0.8.0. */
   #latestSpawnInit: { readonly init: unknown } | undefined = undefined
   outgoing: Outgoing[] = []
   #lastOutgoingNumber = 0
@@ -145,7 +145,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   seal(value: Command | CallResult): Sealed {
     return this.#actor.seal(value)
   }
-  /** Returns the command that gives the fields which the state lacks their defaults. */
+  /** Returns the encoded log command that gives the state's missing fields their defaults. */
   encodeFillDefaultsCommand(): Sealed {
     return this.seal(['fill', this.#actor.missingDefaults])
   }
@@ -269,7 +269,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         throw new TypeError(`a command '${(command as string[])[0]}' is not known here: update this node`)
     }
   }
-  /** If the snapshot had no init, takes it from a spawn among these commands. A rolling restart may bring no new one. */
+  /** If the snapshot lacked the init argument, takes it from a spawn in these commands, as no other spawn may come. */
   recoverInitFromCommands(commands: readonly Sealed[]): void {
     for (const sealed of commands) {
       if (!this.#hasBegun || this.#actor.hasInit) return

@@ -88,7 +88,7 @@ interface NewGroupNodes {
   readonly present: readonly string[]
   readonly absent: readonly string[]
 }
-/** Returns the nodes of a new group. Throws if too few are `up`, or the group may exist on others. */
+/** Chooses the nodes for a new replica group. Throws if too few are up, or if the group may exist on others. */
 export async function chooseNodesForNewGroup(
   ctx: Pick<Context, 'lookup'>,
   spec: GroupSpec,

@@ -20,7 +20,7 @@ export interface VoterView {
   readonly growsTo?: number | undefined
   /** False while the replica may lack votes that it has cast, as on a restored or damaged disk. */
   readonly isWhole: boolean
-  /** The slot that a running replica needs to be whole, once it knows that. */
+  /** The log slot that a running replica must reach to have all of its group's data, once it knows that slot. */
   readonly needsSlot?: number | undefined
 }
 /** One replica in a node's inventory. Other releases read it, so the field names are fixed. */

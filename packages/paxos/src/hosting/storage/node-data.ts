@@ -40,7 +40,7 @@ export interface NodeFlags {
 export interface NodeData extends DiskDoubt, NodeFlags {
   readonly list: DataNodes
   readonly hasReplicas: boolean
-  /** The deletions of groups that the node knows. */
+  /** The replica groups that this node knows to have been deleted. */
   readonly deletions: readonly Deletion[]
   readonly recovery?: RecoveryRole
   /** True while the node takes no new replicas. */

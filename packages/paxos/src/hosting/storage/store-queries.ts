@@ -41,7 +41,7 @@ interface Answers {
   inventory: Inventory
   /** Stops the replicas without a disk of a group and its keys, which deletes them. */
   stop: void
-  /** True if the spec's group was deleted. */
+  /** True if the replica group that the query names was deleted. */
   deleted: boolean
   schedule: ScheduledStart[]
   /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */

@@ -10,7 +10,7 @@ import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
 
 type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>
 
-/** Handles `EACH_KEY`. `call` is a method and its arguments. */
+/** Passes a broadcast on to the shard's awake keys. `call` is a method and its arguments. */
 export function sendToAwakeKeys(ctx: ShardContext, group: string, call: unknown[]): unknown {
   const { live } = ctx.state
   const gate = keyGate(ctx, group)

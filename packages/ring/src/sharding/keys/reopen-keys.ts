@@ -40,7 +40,7 @@ declareTraits(keyReopener, { label: 'key reopener', internal: true })
 
 /** Reaches the shards of one group, or of all. A node that fails is being lost, or has no shards. */
 export async function reopenKeys(by: Sends, group?: string): Promise<void> {
-  // a node's release is 0 while there is no link to it
+  // skip nodes whose protocol release is 0, which means that there is no connection to them yet
   const nodes = sites(by).filter(({ state, release }) => state === 'up' && release > 0)
   const places = nodes.flatMap(({ name, threads }) => [...new Set([0, ...threads])].map(thread => node(name, thread)))
   await Promise.allSettled(places.map(on => spawnRoot(by, keyReopener, group, { on })))

@@ -51,7 +51,7 @@ export const messageCalls = {
   cancelAsk: byAll(['whole', 'flag'], (core, call: [number, boolean], from) =>
     core.cancellations.cancel(from, ...call),
   ),
-  /** The sender's ask had ended when this reply came. Answers true if its values are back in their channels. */
+  /** Takes back a reply that arrived after its ask had ended. Answers true if its values are back in their channels. */
   returnReply: byAll(['whole', 'any'], (core, call: [number, unknown], from) =>
     core.cancellations.takeBack(from, ...call),
   ),

@@ -24,11 +24,11 @@ const CALLER_ABORTED = 'its caller has stopped waiting'
 
 const reasons = new WeakSet<object>()
 
-/** The channel of a value that a turn has taken. */
+/** A channel from which a handler has received a value, and to which that value can be returned. */
 interface SourceChannel {
   putBack(value: unknown): void
 }
-/** A channel's value that is the reply itself, or its `field`. The record outlasts the turn, so it must not keep the channel. */
+/** A received channel value that is a handler's whole reply, or its `field`. Weak, as the record outlasts the turn. */
 export interface ChannelValueInReply {
   readonly chan: WeakRef<SourceChannel>
   readonly field: string | undefined
@@ -79,14 +79,14 @@ export class CancellableAsk extends TimerNode implements Asker {
   /** True from the start of the turn until it ends or pipes. All its waits are then taken to be awaited. */
   ownsWork = false
   /**
-   * True once the turn has sent anything after taking a channel value, which may thus be passed on, and must not
-   * return.
+   * True once the turn has sent anything after receiving a channel value. It may have passed that on, so none is
+   * returned.
    */
   #hasSentSinceReceive = false
   /** The values that the turn has taken from channels, which would be lost with its reply. */
   readonly #takenChannelValues: { readonly chan: SourceChannel; readonly value: unknown }[] = []
   #turn: Turn | undefined = undefined
-  /** The turn's latest receive or select, while that waits. */
+  /** The turn's latest channel receive or select, while it is still waiting. */
   #pendingReceive: Promise<unknown> | undefined = undefined
   #onEnded: (() => void) | undefined = undefined
   readonly #caller: Asker
@@ -129,7 +129,7 @@ export class CancellableAsk extends TimerNode implements Asker {
       this.cell.core.cancellations.rememberChannelValuesInReply(this.key, this.#takenValuesIn(value))
     this.#caller.reply(value, from, method)
   }
-  /** Finds the turn's channel values in its reply. None unless the reply holds all, and the turn has used no shield. */
+  /** Locates the channel values the turn has received in its reply. Empty if one is missing, or a shield was used. */
   #takenValuesIn(reply: unknown): ChannelValueInReply[] {
     if (this.#hasSentSinceReceive || this.#turn!.shields !== undefined) return []
     const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []
@@ -170,7 +170,7 @@ export class CancellableAsk extends TimerNode implements Asker {
     this.disownWork()
     this.#onEnded?.()
   }
-  /** Follows a receive or a select of the turn. */
+  /** Watches a channel receive or select of a cancellable turn, to record the value that it takes. */
   noteReceive(result: Promise<object>, cases: object): void {
     const end = (got?: { case?: string; done?: true; value?: unknown }): void => {
       const chan = got && (cases as Record<string, { chan: SourceChannel } | undefined>)[got.case!]?.chan
@@ -179,20 +179,17 @@ export class CancellableAsk extends TimerNode implements Asker {
     }
     const receiving = (this.#pendingReceive = result.then(end, () => end()))
   }
-  /**
-   * Lets the cancellation of an ask wait for its turn to end, if that has taken a channel value. Undefined if it cannot
-   * have.
-   */
+  /** If the turn may have taken a channel value, returns a promise for its end, which the ask's cancellation awaits. */
   awaitTurnIfValueTaken(): Promise<AskCancelResult> | undefined {
     if (this.#takenChannelValues.length === 0 && this.#pendingReceive === undefined) return undefined
     const ended = new Promise<AskCancelResult>(resolve => (this.#onEnded = () => resolve('received')))
-    // Another thread may have chosen the receive already.
+    // Another thread may already have completed the pending receive, so wait for its result.
     return Promise.resolve(this.#pendingReceive).then(() => this.#takenChannelValues.length > 0 && ended)
   }
   recordTakenValue(chan: SourceChannel, { done, value }: { done?: true | undefined; value?: unknown }): void {
     if (done !== true) this.#takenChannelValues.push({ chan, value })
   }
-  /** Called for each tell, ask or send of the turn. */
+  /** Called for each tell, ask or channel send of the cancellable turn, which may pass a received value on. */
   noteSend(): void {
     this.#hasSentSinceReceive = this.#takenChannelValues.length > 0
   }
@@ -225,7 +222,7 @@ export class CancellableAsk extends TimerNode implements Asker {
       this.scope.turnReason = reason
       this.scope.cancel(ofWaits)
     }
-    // A listener of the signal is the turn's code, so its waits are refused too. It would run as the code that cancels.
+    // Abort listeners must run as code of the cancelled turn, not of the canceller, so their waits are refused too.
     runAs(this.cell.core.platform, { cancellation: this, isAbortListener: true }, () => this.#context?.abort(reason))
   }
 }

@@ -75,7 +75,7 @@ export class Cancellations {
     if (this.#channelValuesByAsk.set(key, values).size > MAX_REMEMBERED_REPLIES)
       this.#channelValuesByAsk.delete(this.#channelValuesByAsk.keys().next().value!)
   }
-  /** Returns the values in a reply that nobody has read to their channels. False if it has none, or one is lost. */
+  /** Puts the channel values in an unread reply back into their channels. False if it has none, or one is lost. */
   takeBack(thread: number, number: number, reply: unknown): boolean {
     const key = this.#keyOf(thread, number)
     const values = this.#channelValuesByAsk.get(key) ?? []
@@ -155,7 +155,7 @@ export class Cancellations {
   isDeclared({ via, target, method }: Ask): boolean {
     return declaresCancellable(layersIn((via ?? target).protocol).at(-1)!.name, method)
   }
-  /** Sends a late reply back to the threads that have had its ask. Unless one takes it, it is a dead letter, and the result false. */
+  /** Sends an unread reply back to the handler's thread. Resolves with false, after a dead letter, if none takes it. */
   async returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<boolean> {
     const { calls, deadLetters, nodes, platform } = this.#core
     const offer = async (thread: number): Promise<unknown> => {

@@ -18,8 +18,7 @@ import type { Mailbox } from './mailbox.ts'
 export const isRouter = ({ loaded, extra }: Cell): boolean => loaded?.isRouter === true || extra?.group !== undefined
 
 /**
- * True if a stop must wait for the actor's messages. Not so for goroutines, or for parts of a host that resend lost
- * ones.
+ * True if a stop must wait for the actor's messages. False for goroutines, and for internal actors that get resends.
  */
 export function mustDrainBeforeStop(cell: Cell): boolean {
   if (cell.extra?.run !== undefined) return false
@@ -34,7 +33,7 @@ export function mustDrainBeforeStop(cell: Cell): boolean {
 export const countStartedTurns = (cells: readonly Cell[]): number =>
   cells.reduce((sum, cell) => sum + (isBusy(cell) ? NaN : cell.turns - (cell.extra?.timerTurnCount ?? 0)), 0)
 
-/** True if the actor has a message to handle, or may still get or send one because of an earlier turn. */
+/** True if the actor has a message to handle, or an earlier turn of it may still send or receive one. */
 export function isBusy(cell: Cell): boolean {
   if ((cell.mailbox ?? cell.turn ?? cell.extra) === undefined || hasStoppedOrMoved(cell)) return false
   const hasWork =
@@ -47,14 +46,14 @@ export function isBusy(cell: Cell): boolean {
     isAwaitingPipe(cell)
   return hasWork && mustDrainBeforeStop(cell)
 }
-/** True if the actor awaits a piped promise. One from `started` does not count, as it may last as long as the actor. */
+/** True if the actor has a pending `ctx.pipe`. One from `started` does not count, as it may never settle. */
 function isAwaitingPipe(cell: Cell): boolean {
   const work = cell.extra?.pipes?.size ? cell.extra.underWay?.entries.values() : undefined
   return work?.some(one => one.kind === 'piped promise' && !one.isBegunByStarted) === true && !managesOwnWork(cell)
 }
 const hasStoppedOrMoved = ({ status }: Cell): boolean =>
   status === 'stopping' || status === 'stopped' || status === 'moved'
-/** True for the turn of a timer or of a watch. */
+/** True for a turn that a timer, or the end of a watched actor, has started. */
 const isTimerOrWatchTurn = ({ head }: Turn): boolean => (head & TIMED) !== 0
 
 const queuesOf = ({ mailbox, extra }: Cell): (Mailbox | undefined)[] => [
@@ -63,17 +62,17 @@ const queuesOf = ({ mailbox, extra }: Cell): (Mailbox | undefined)[] => [
   extra?.systemQueue,
   extra?.interleavedSystemQueue,
 ]
-/** The length of each queue. One that has only timers counts as empty. */
+/** Returns the length of each of the actor's message queues. One that holds only timers counts as empty. */
 const queueLengthsOf = (cell: Cell): number[] =>
   queuesOf(cell).map(
     (queue, at) => (at < 2 || queue?.some(call => !(call instanceof UserTimer)) ? queue?.count : 0) ?? 0,
   )
 
-/** How many messages wait at these actors. */
+/** Returns how many messages are queued at these actors in total. */
 export const countWaitingMessages = (cells: readonly Cell[]): number =>
   cells.reduce((sum, cell) => queueLengthsOf(cell).reduce((a, b) => a + b, sum + countHeldMessages(cell)), 0)
 
-/** How many messages a router has taken, and not passed on yet. */
+/** Returns how many messages a router has taken from its mailbox, and not yet forwarded. */
 function countHeldMessages(cell: Cell): number {
   const { extra, address, state, status } = cell
   const count = isRouter(cell) && status === 'running' ? traitsOf(address.protocol)?.heldTells : undefined
@@ -82,16 +81,16 @@ function countHeldMessages(cell: Cell): number {
 
 export class MailboxDrain {
   readonly #cell: Cell
-  /** For each queue of `queuesOf`: how many of its first entries must be handled before the actor ends. */
+  /** For each of the actor's four queues: how many of its oldest messages must be handled before the actor stops. */
   #remainingPerQueue = [0, 0, 0, 0]
-  /** How many messages held by a router must be handled before it ends, and how many it held at the last check. */
+  /** How many held messages a router must still forward before it stops, and its total at the last check. */
   #remainingHeldByRouter = 0
   #heldAtLastCheck = 0
-  /** The turns that a stop waits for have serial numbers above `#firstTurnSerial`, up to `#lastTurnSerial`. */
+  /** A stop waits for the turns whose serial numbers are above `#firstTurnSerial`, up to `#lastTurnSerial`. */
   #firstTurnSerial = 0
   #lastTurnSerial = 0
   #nextChange: PromiseWithResolvers<void> | undefined = undefined
-  /** A counter that grows whenever fewer messages remain that a stop waits for. */
+  /** A counter that grows whenever the actor gets closer to draining its mailbox, so that a stop can detect a stall. */
   progress = 0
   /** Set when the actor stops: how many of the messages that the stop waited for are left unhandled. */
   #unhandledAtStop: number | undefined = undefined
@@ -103,7 +102,7 @@ export class MailboxDrain {
     return (cell.ensureExtra().owed ??= new MailboxDrain(cell))
   }
 
-  /** Resolves when the messages that wait now are handled, and then the queued jobs. An open turn is not awaited. */
+  /** Resolves once the actor has handled its queued messages, then its queued jobs. A running turn is not awaited. */
   async handled(): Promise<void> {
     const cell = this.#cell
     this.#remainingPerQueue = queueLengthsOf(cell)
@@ -112,7 +111,7 @@ export class MailboxDrain {
     await this.#waitUntil(
       () => this.#countRemainingQueued(4) === 0 && !openTurns(cell).some(turn => this.#mustWaitForTurn(turn)),
     )
-    // A router may have dequeued the awaited messages only to hold them, so they still count.
+    // A router may have taken messages from its mailbox only to hold them back, so the stop must wait for those too.
     this.#remainingHeldByRouter = this.#heldAtLastCheck = countHeldMessages(cell)
     await this.#waitUntil(() => this.#countRemainingHeld() === 0)
     for (const job of cell.extra!.supervisor?.queuedJobs ?? []) {
@@ -120,7 +119,7 @@ export class MailboxDrain {
       this.#recordProgress()
     }
   }
-  /** True while the turn of a tell is running that a stop must wait for. */
+  /** True while the actor is handling a tell that its stop must wait for. */
   get hasRunningTell(): boolean {
     return openTurns(this.#cell).some(
       turn =>
@@ -147,7 +146,7 @@ export class MailboxDrain {
     }
   }
 
-  /** Called after the actor's turns, and when its status changes. */
+  /** Checks whether the mailbox has drained. Called after each of the actor's turns, and when its status changes. */
   onChange(): void {
     this.#nextChange?.resolve()
     this.#nextChange = undefined
@@ -163,7 +162,7 @@ export class MailboxDrain {
     this.progress++
     this.#cell.core.closeStages.onOwedMessageTaken()
   }
-  /** Called before the actor's queues are emptied. */
+  /** Records how many messages stay unhandled. Called just before a stopping actor's queues are emptied. */
   onStopping(): void {
     this.#unhandledAtStop = this.unhandled
   }
@@ -186,14 +185,14 @@ export class MailboxDrain {
     return count
   }
 
-  /** Counts the awaited messages in the first `queues` queues. Some may have left without a turn, as in an overflow. */
+  /** Counts the messages that a stop waits for in the first `queues` queues. Some may were dropped, as by overflow. */
   #countRemainingQueued(queues: number): number {
     this.#remainingPerQueue = queuesOf(this.#cell).map((queue, at) =>
       Math.min(this.#remainingPerQueue[at]!, queue?.count ?? 0),
     )
     return this.#remainingPerQueue.slice(0, queues).reduce((sum, count) => sum + count)
   }
-  /** Counts the awaited messages that a router still holds. It passes on the oldest first, so those leave first. */
+  /** Counts the messages that a stop waits for and that a router still holds back. It forwards the oldest first. */
   #countRemainingHeld(): number {
     const held = countHeldMessages(this.#cell)
     const passed = Math.min(this.#remainingHeldByRouter, Math.max(0, this.#heldAtLastCheck - held))

@@ -15,7 +15,7 @@ import { type BorrowedEncoding, type FrameCodec, type Packed, SHARES } from '../
 import { objectsIn } from '../../values/objects-in.ts'
 import { serializerKey } from '../../values/sendable.ts'
 
-/** The platform of the thread, whose codec exists only once the thread has started. */
+/** Gives a mailbox the codec for serializing messages. The codec exists only once the thread has started. */
 export interface ArgumentPacker {
   readonly codec: Pick<FrameCodec, 'borrow' | 'borrowShort' | 'writeFlat' | 'readFlat'>
 }
@@ -23,7 +23,7 @@ export interface ArgumentPacker {
 const MAX_PACKED_MESSAGE_BYTES = 2 ** 28
 const ARGUMENT_FLAGS_MASK = ONE_ARGUMENT | MANY_ARGUMENTS
 
-/** This thread's scratch buffer for encoding a flat record, the commonest argument and the fastest to encode. */
+/** A scratch buffer for encoding an object of primitives, which is the commonest argument and the fastest to encode. */
 const flatRecordScratch: Packed = { bytes: new Uint8Array(64 * 1024), start: 0, end: 0 }
 
 class Message {
@@ -60,7 +60,7 @@ export class PackedMessages {
   push(head: number, from: From, argument: unknown, bytes: number): void {
     const queue = this.#queue
     const { lastObject } = queue
-    // Each frame brings an address of its own for the same sender.
+    // Each remote message has its own Address object for its sender. Reuse the previous one, so that it is stored once.
     if (from instanceof Address && lastObject instanceof Address && from.equals(lastObject)) from = lastObject
     if ((head & ARGUMENT_FLAGS_MASK) === 0) return queue.push(undefined, from, head, bytes)
     if ((head & (ONE_ARGUMENT | PARCEL | TIMED)) === ONE_ARGUMENT && isPlainObject(argument)) {
@@ -68,7 +68,7 @@ export class PackedMessages {
       if (flatRecordScratch.end >= 0) return queue.push(flatRecordScratch, from, head | UNBOUND, bytes)
     }
     const body = bytes < MAX_PACKED_MESSAGE_BYTES ? this.#encode(head, argument) : undefined
-    // Only the argument itself keeps `shared` bytes alive.
+    // A message that refers to `shared` bytes stays unserialized, as only its argument keeps those bytes alive.
     if (body === undefined || body.bytes[body.start] === SHARES) {
       this.#budget.addHeapBytes(bytes)
       return queue.push(undefined, new Message(head, from, argument, bytes))
@@ -90,7 +90,7 @@ export class PackedMessages {
     }
   }
 
-  /** Takes the oldest message. There must be one. */
+  /** Removes and returns the oldest serialized message. The queue must not be empty. */
   shift(): Message {
     const record = this.#queue.shift()
     if (record.object instanceof Message) this.#budget.addHeapBytes(-record.object.bytes)

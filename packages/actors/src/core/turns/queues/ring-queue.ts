@@ -38,7 +38,7 @@ export class RingQueue<T> {
     this.count++
   }
 
-  /** Makes the newest item the oldest. The queue must not be empty. */
+  /** Moves the newest item to the front of the queue. The queue must not be empty. */
   rotate(): void {
     const newest = this.at(--this.count)
     this.#slots[(this.#first + this.count) & (this.#slots.length - 1)] = undefined

@@ -127,7 +127,7 @@ export class Scheduler {
     if (cell.loaded?.grantsLeases === true) this.#leaseServers.add(cell)
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
-  /** Runs `send`. The actors that it wakes go to the front of the queue. */
+  /** Calls `send`, and schedules the actors that its messages wake ahead of all other runnable actors. */
   runWithWakePriority(send: () => void): void {
     const { count } = this.#queue
     send()

@@ -28,7 +28,7 @@ const LOCK_TIMEOUT_MS = 3_000
 const OPEN_TIMEOUT_MS = 60_000
 /** A write-ahead log that has grown beyond this size is truncated at its next checkpoint. */
 const MAX_IDLE_LOG_BYTES = 64 * 2 ** 20
-/** The size of the log at which SQLite would run a checkpoint by itself. */
+/** The size of the write-ahead log at which SQLite would run a checkpoint by itself. */
 const WAL_CHECKPOINT_BYTES = 4 * 2 ** 20
 
 /**
@@ -48,7 +48,7 @@ export class SqliteFile implements Database {
   id = ''
   readonly #statements = new Map<string, StatementSync>()
   readonly #needsCheckpointLock = hasCheckpointRace(process.versions['sqlite'])
-  /** Undefined until the file is open for writing. */
+  /** Detects if the store's files are deleted or replaced. Undefined until the database is open for writing. */
   #files: SqliteFileMonitor | undefined
   #fileLossError: StoreUnusable | undefined
   #isClosed = false
@@ -231,11 +231,11 @@ export class SqliteFile implements Database {
     throw foreign(this.path, 'it is the database of another program')
   }
 
-  /** Throws unless a restart would find the commit. */
+  /** Throws if the store's files were deleted or replaced, so that a restart would not find the commit. */
   #verifyFilesAfterCommit(): void {
     const files = this.#files!
     const loss = files.findDeletedOrReplacedFile()
-    // the earlier commits in a deleted log would end with this process
+    // checkpoint at once if the write-ahead log was deleted, or its earlier commits would be lost with this process
     const isDue = loss?.isLogDeleted ?? (this.#needsCheckpointLock && files.logBytes > WAL_CHECKPOINT_BYTES)
     if (isDue) this.#tryCheckpoint(loss === undefined)
     if (loss === undefined) return
@@ -245,7 +245,7 @@ export class SqliteFile implements Database {
     ))
   }
 
-  /** Copies the log into the main file. With `isLocked`, another connection does so while this one keeps writers out. */
+  /** Copies the write-ahead log into the main file. With `isLocked`, another connection does so under a lock. */
   #tryCheckpoint(isLocked: boolean): void {
     const checkpoint = 'pragma checkpoint_fullfsync = on; pragma wal_checkpoint(passive)'
     let other: DatabaseSync | undefined
@@ -253,7 +253,7 @@ export class SqliteFile implements Database {
       if (!isLocked) return this.database.exec(checkpoint)
       this.#atomically('write', () => (other = new this.#Database(toNamespacedPath(this.path))).exec(checkpoint))
     } catch {
-      // the commit itself has succeeded, and the next one tries again
+      // ignore a failed checkpoint: the commit itself has succeeded, and the next commit tries again
     } finally {
       other?.close()
     }

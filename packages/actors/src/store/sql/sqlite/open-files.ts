@@ -9,7 +9,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import { SQLITE_CODES, codeOf } from './result-codes.ts'
 
-/** The row of the table `store` in the main file, without the commits that are only in the log. */
+/** The row of the table `store` as the main database file has it, without the commits in the write-ahead log. */
 interface CheckpointedStoreRow {
   readonly id: string
   readonly counter: number
@@ -19,19 +19,19 @@ interface CheckpointedStoreRow {
 const stat = (path: string): BigIntStats | undefined => statSync(path, { bigint: true, throwIfNoEntry: false })
 
 export class SqliteFileMonitor {
-  /** The size of the log at the latest check. */
+  /** The size of SQLite's write-ahead log at the latest check. */
   logBytes = 0
   readonly #Database: typeof DatabaseSync
-  /** The main file, the log and its index. An inode is not reused while SQLite has it open. */
+  /** The database file, its write-ahead log and the log's index. An inode is not reused while SQLite has it open. */
   readonly #files: readonly { readonly path: string; readonly inode: bigint | undefined }[]
-  /** The log's descriptor. It stays open, as each commit reads the first byte into `#logFirstByte`. */
+  /** The file descriptor of the write-ahead log. It stays open, as each commit reads the log's first byte. */
   readonly #logDescriptor: number
   readonly #logFirstByte = new Uint8Array(1)
-  /** The modification time of the main file at which `#checkpointedRow` was read. */
+  /** The database file's modification time when its checkpointed row was last read. */
   #modifiedAt: bigint | undefined
   #checkpointedRow: CheckpointedStoreRow | undefined
 
-  /** The connection must have used its log already. */
+  /** Starts to monitor a database's files. The connection must have used its write-ahead log, so the file exists. */
   constructor(Database: typeof DatabaseSync, path: string) {
     const real = realpathSync(path) // SQLite keeps the log beside the target of a link
     this.#Database = Database
@@ -44,7 +44,7 @@ export class SqliteFileMonitor {
     closeSync(this.#logDescriptor)
   }
 
-  /** Returns what has happened to one of the files, or undefined if a restart would find the latest commit. */
+  /** Describes which SQLite file was deleted or replaced, or returns undefined if none was. */
   findDeletedOrReplacedFile(): { readonly what: string; readonly isLogDeleted: boolean } | undefined {
     const found: BigIntStats[] = []
     for (const { path, inode } of this.#files) {
@@ -59,7 +59,7 @@ export class SqliteFileMonitor {
     return { what: `${this.#files[overwritten]!.path} has been overwritten`, isLogDeleted: false }
   }
 
-  /** `cp` keeps the inode. Only a checkpoint may write the main file, and that never takes it back to an earlier state. */
+  /** True if the database file was overwritten in place, as by `cp`. A checkpoint never takes it to an older state. */
   #isOverwritten({ mtimeNs }: BigIntStats): boolean {
     if (mtimeNs === this.#modifiedAt) return false
     const before = this.#checkpointedRow
@@ -69,7 +69,7 @@ export class SqliteFileMonitor {
       const isCopy = now.origin !== before?.origin && now.origin?.startsWith('at a ') === true
       return isCopy || (before !== undefined && (now.id !== before.id || now.counter < before.counter))
     } catch (error) {
-      // A file looks damaged during a checkpoint, so the next check reads it again. A new store has no table yet.
+      // The file looks corrupt during a checkpoint, so read it again next time. A new store has no table yet.
       if (codeOf(error) !== SQLITE_CODES.corrupt) this.#modifiedAt = mtimeNs
       return (
         before !== undefined && (codeOf(error) === SQLITE_CODES.error || codeOf(error) === SQLITE_CODES.notADatabase)
@@ -86,7 +86,7 @@ export class SqliteFileMonitor {
     }
   }
 
-  /** After a log has been emptied, SQLite writes at its old offset, behind a hole. It holds no lock on that file. */
+  /** True if the write-ahead log was truncated from outside. SQLite then writes on at its old offset, after a hole. */
   #hasLogLostHeader(): boolean {
     return readSync(this.#logDescriptor, this.#logFirstByte, 0, 1, 0) === 1 && this.#logFirstByte[0] !== 0x37
   }

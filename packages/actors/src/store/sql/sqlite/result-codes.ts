@@ -13,7 +13,7 @@ export const SQLITE_CODES = {
   notADatabase: 26,
 }
 
-/** For the primary codes that a file can cause: the name, and then the suffixes of the extended codes, in their order. */
+/** For each primary SQLite code that a file can cause: its name, then the suffixes of its extended codes in order. */
 const SQLITE_CODE_NAMES: Readonly<Record<number, string>> = {
   5: 'BUSY RECOVERY SNAPSHOT TIMEOUT',
   8: 'READONLY RECOVERY CANTLOCK ROLLBACK DBMOVED CANTINIT DIRECTORY',
@@ -33,7 +33,7 @@ export const isBusy = (error: unknown): boolean =>
 /** Returns true if a statement has failed because of invalid values, so that a retry cannot succeed. */
 export const isBadValue = (error: unknown): boolean =>
   error instanceof TypeError || codeOf(error) === SQLITE_CODES.constraint
-/** Returns true for damage, SQLITE_IOERR_READ and SQLITE_IOERR_SHORT_READ. In a copy, they concern the source. */
+/** True for a corrupt database, SQLITE_IOERR_READ and SQLITE_IOERR_SHORT_READ. In a copy, these concern the source. */
 export const isFailedRead = (error: unknown): boolean =>
   codeOf(error) === SQLITE_CODES.corrupt || [266, 522].includes(extendedCodeOf(error))
 

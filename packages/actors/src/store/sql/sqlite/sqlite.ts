@@ -99,7 +99,7 @@ export class SqliteStore extends SqlQueries implements StateStore {
     try {
       result = (await results)[at]!
     } catch (error) {
-      // SQLite writes nothing more in a transaction that has met damage, so each batch needs one of its own
+      // after a damaged page, SQLite refuses all writes of that transaction, so retry each batch in its own transaction
       if (!(error instanceof StoreDamaged) || batches.length === 1) throw error
       result = await this.#file.transaction('write', () => this.#apply(batch))
     }
