@@ -23,15 +23,18 @@ test.each(Object.entries(TABLES))('the table %s has its works, and a place', (na
   expect(withBlock(results, name, 'new rows')).toContain(`${name} -->\n\nnew rows\n<!-- end -->`)
 })
 
-test.each(HEADLINES)('the ratio $label is of a row in RESULTS.md', ({ table: name, row, peer }) => {
-  const table = TABLES[name]!
-  const means = (table.subject.means ?? []).map(({ figure }) => figure)
-  expect([...worksOf(table).flatMap(({ figures }) => figures), ...means].map(({ work }) => work)).toContain(row)
-  expect(table.omit?.test(row)).not.toBe(true)
-  expect(Object.keys(table.columns)).toContain(peer)
-})
+test.each(HEADLINES)(
+  "the benchmark ratio $label on the manual's page comes from a row of RESULTS.md",
+  ({ table: name, row, peer }) => {
+    const table = TABLES[name]!
+    const means = (table.subject.means ?? []).map(({ figure }) => figure)
+    expect([...worksOf(table).flatMap(({ figures }) => figures), ...means].map(({ work }) => work)).toContain(row)
+    expect(table.omit?.test(row)).not.toBe(true)
+    expect(Object.keys(table.columns)).toContain(peer)
+  },
+)
 
-test('all tables are measured, and the README repeats the ratios of the manual', () => {
+test('all benchmark tables have measured values, and the README shows the same ratios as the manual', () => {
   expect(results.match(/^\| `\w+`, [35] rounds /gm)).toHaveLength(Object.keys(TABLES).length)
   expect(results + page).not.toContain(NOT_MEASURED)
   expect(readme).toBe(readmeWithRatios(readme, page))

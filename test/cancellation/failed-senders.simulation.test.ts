@@ -168,7 +168,7 @@ describe.for([thread(0), thread(1), node('b')])('a channel whose sending gorouti
     }))
 })
 
-test('a channel that a sender has failed stays failed after its node has left', () =>
+test('a channel that has failed because its sender threw stays failed after its node has left the cluster', () =>
   staged(async (sim, cluster) => {
     const channel = (await sim.go(
       call(async ctx => ctx.channel<number>({ capacity: 4 })),
@@ -181,7 +181,7 @@ test('a channel that a sender has failed stays failed after its node has left', 
     expect(notes).toEqual([1, 2, 3, 'boom'])
   }))
 
-test('a goroutine that has given up on a send ends after 30 s, and its value is a dead letter', () =>
+test('a goroutine that returns with an unreceived send ends after 30 s, and the value becomes a dead letter', () =>
   staged(async sim => {
     const race = (ctx: GoContext, out: Out) => Promise.race([out.send(1), ctx.sleep(10)])
     await sim.go(call(race, sim.channel<number>()), { on: thread(0) }).done

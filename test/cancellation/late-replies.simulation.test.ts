@@ -148,7 +148,7 @@ describe.for([thread(0), thread(1), node('b')])(
         expect(kept).toBeLessThan(ROUNDS - 5)
       },
     )
-    test('stops its producer, if it is the receiver of one and the reply is late', () =>
+    test('stops the producer, if the value is the receiver from produce() and the reply comes too late', () =>
       simulateNodes(
         1,
         async cluster => {

@@ -116,7 +116,7 @@ describe.for(Object.keys(RUNNERS) as Runner[])('%s that is interrupted', runner 
     const warnings = isOfHandlersListener
       ? [warning, expect.stringContaining('an ask in an abort listener')]
       : [warning]
-    test.for([false, true])('completes its later waits only in a shield (shield: %s)', isShielded =>
+    test.for([false, true])('can complete later waits only inside ctx.shield (shield: %s)', isShielded =>
       staged(async sim => {
         const [input, output] = [await channelOf(sim, 8), await channelOf(sim, 0)]
         const props = { input, output, desk: await sim.spawn(desk), locks: await sim.spawn(lockServer) }
@@ -151,22 +151,24 @@ describe.for(Object.keys(RUNNERS) as Runner[])('%s that is interrupted', runner 
       expect([notes, await valuesLeftIn(jobs), reports]).toEqual([[1], [2, 3, 4], []])
     }))
 
-  test.for([false, true])('sends all three rows in finally, or none with a warning (shield: %s)', isShielded =>
-    staged(async sim => {
-      const rows = await channelOf(sim, 0)
-      const work = async (ctx: GoContext, rows: Channel<number>): Promise<void> => {
-        const flush = async (): Promise<void> => {
-          for (const row of [1, 2, 3]) await rows.send(row)
+  test.for([false, true])(
+    'completes all three sends of its finally block in ctx.shield, and otherwise none, with a warning (shield: %s)',
+    isShielded =>
+      staged(async sim => {
+        const rows = await channelOf(sim, 0)
+        const work = async (ctx: GoContext, rows: Channel<number>): Promise<void> => {
+          const flush = async (): Promise<void> => {
+            for (const row of [1, 2, 3]) await rows.send(row)
+          }
+          try {
+            await pause(2 * STOP_MS)
+          } finally {
+            await (isShielded ? ctx.shield(flush) : flush())
+          }
         }
-        try {
-          await pause(2 * STOP_MS)
-        } finally {
-          await (isShielded ? ctx.shield(flush) : flush())
-        }
-      }
-      await interrupt(sim, runner, work, rows)
-      expect([await valuesLeftIn(rows), reports]).toEqual(isShielded ? [[1, 2, 3], []] : [[], [warning]])
-    }),
+        await interrupt(sim, runner, work, rows)
+        expect([await valuesLeftIn(rows), reports]).toEqual(isShielded ? [[1, 2, 3], []] : [[], [warning]])
+      }),
   )
 })
 
@@ -184,13 +186,15 @@ const holder = behavior(import.meta, {
   handlers: { plain: holdSlot, cancellable: holdSlot },
   options: { plain: { deadline: STOP_MS }, cancellable: { deadline: STOP_MS, cancellable: true } },
 })
-test.for(['plain', 'cancellable'] as const)('a %s handler frees its slot in a shield after its time limit', method =>
-  staged(async sim => {
-    const slots = sim.channel<null>({ capacity: 1 })
-    await expect((await sim.spawn(holder)).ask[method](slots)).rejects.toThrow(TurnExpired)
-    await sim.sleep(1_000)
-    expect(slots.trySend(null)).toBe(true)
-  }),
+test.for(['plain', 'cancellable'] as const)(
+  'a %s handler that exceeds its time limit can still release its semaphore slot in ctx.shield',
+  method =>
+    staged(async sim => {
+      const slots = sim.channel<null>({ capacity: 1 })
+      await expect((await sim.spawn(holder)).ask[method](slots)).rejects.toThrow(TurnExpired)
+      await sim.sleep(1_000)
+      expect(slots.trySend(null)).toBe(true)
+    }),
 )
 
 test('a job that reads ctx.signal.aborted during a move still runs only once', () =>

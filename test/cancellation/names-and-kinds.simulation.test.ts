@@ -98,7 +98,7 @@ const namesake = behavior(import.meta, {
     ),
   handlers: { started: ctx => tryAll(ctx) },
 })
-test("a goroutine of started, and a handler that is named 'started', may call ctx.go without a localName", () =>
+test("a goroutine that the started hook has started, and a handler that is named 'started', may call ctx.go without a localName", () =>
   staged(async sim => {
     await (await sim.spawn(namesake)).ask.started()
     await sim.sleep(100)

@@ -61,14 +61,14 @@ const run = (pipeline: Pipeline, how: string): Promise<void> =>
 
 describe.for(['a move', 'a leave'])('in %s', how => {
   test.for(Object.entries(PIPELINES))(
-    'a plain pipeline loses nothing, and is not drained: %s',
+    'a pipeline whose stages end by closing their channels loses no value, and needs no draining by Troupe: %s',
     async ([, pipeline]) => {
       await run(pipeline, how)
       expect(drain).not.toHaveBeenCalled()
     },
   )
 })
-test('a pipeline whose second stage also waits with ctx.signal is drained', async () => {
+test('a pipeline whose second stage also receives with ctx.signal delivers all its values before it ends', async () => {
   await run((ctx, jobs) => ctx.goAll(stagesOf(ctx, jobs, true)), 'a move')
   expect(drain).toHaveBeenCalled()
 })

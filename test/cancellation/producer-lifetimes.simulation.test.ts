@@ -186,7 +186,7 @@ describe('when a service goroutine moves with its actor', () => {
       expect(notes).toEqual(['ran', 'again', expect.stringContaining('while it may have held a value')])
     },
   )
-  test.for([30, 60_000])('a ticker of ctx.go that ignores its signal is awaited for 2 s (%s ms)', async ms => {
+  test.for([30, 60_000])('an endless timer goroutine that ignores its signal is awaited for 2 s (%s ms)', async ms => {
     const tick = async (ctx: GoContext, ticks: Channel<number>): Promise<void> => {
       for (;;) await ctx.sleep(ms).then(() => ticks.send(1))
     }

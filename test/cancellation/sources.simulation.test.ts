@@ -70,7 +70,7 @@ describe.for(CASES)('%s loses no job that takes %s ms to load (case %#)', ([how,
   )
 })
 
-test('a ticker goroutine whose channel drops values is stopped during its sleep', () =>
+test('a producer goroutine whose channel drops values on overflow is stopped at once, even during a sleep', () =>
   staged(async sim => {
     ;[left, loadMs, starts] = [[], 60_000, 0]
     const options = { capacity: 1, overflow: 'dropNewest' } as const

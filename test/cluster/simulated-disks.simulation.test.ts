@@ -41,33 +41,36 @@ async function use(system: System, replicas = 3): Promise<number[]> {
   return [await one.ask.add(1), await keys.at('ann').ask.add(1), await copies.ask.size()]
 }
 
-test.each([{}, PRODUCTION])('durable actors survive a power cut of all nodes, and touch no file: %#', async options => {
-  const spies = (['existsSync', 'mkdirSync', 'openSync', 'readdirSync', 'readFileSync'] as const).map(name =>
-    vi.spyOn(fs, name),
-  )
-  syncBuiltinESMExports()
-  onTestFinished(() => {
-    vi.restoreAllMocks()
-    syncBuiltinESMExports()
-  })
-  const run = (): Promise<string> =>
-    simulateNodes(
-      1,
-      async cluster => {
-        const openCopies = () => Promise.all(cluster.names.map(name => cluster.system(name).spawn(available(bag))))
-        await openCopies()
-        expect(await use(cluster.system('a'))).toEqual([1, 1, 1])
-        await cluster.restart()
-        await openCopies()
-        expect(await use(cluster.system('b'))).toEqual([2, 2, 2])
-        return cluster.system('b').trace
-      },
-      options,
+test.each([{}, PRODUCTION])(
+  'durable actors survive a simulated power cut of all nodes, without touching a real file: %#',
+  async options => {
+    const spies = (['existsSync', 'mkdirSync', 'openSync', 'readdirSync', 'readFileSync'] as const).map(name =>
+      vi.spyOn(fs, name),
     )
-  expect(await run()).toBe(await run())
-  const paths = spies.flatMap(spy => spy.mock.calls.map(([path]) => String(path)))
-  expect(paths.filter(path => /^.simulated|never-created/.test(path))).toEqual([])
-})
+    syncBuiltinESMExports()
+    onTestFinished(() => {
+      vi.restoreAllMocks()
+      syncBuiltinESMExports()
+    })
+    const run = (): Promise<string> =>
+      simulateNodes(
+        1,
+        async cluster => {
+          const openCopies = () => Promise.all(cluster.names.map(name => cluster.system(name).spawn(available(bag))))
+          await openCopies()
+          expect(await use(cluster.system('a'))).toEqual([1, 1, 1])
+          await cluster.restart()
+          await openCopies()
+          expect(await use(cluster.system('b'))).toEqual([2, 2, 2])
+          return cluster.system('b').trace
+        },
+        options,
+      )
+    expect(await run()).toBe(await run())
+    const paths = spies.flatMap(spy => spy.mock.calls.map(([path]) => String(path)))
+    expect(paths.filter(path => /^.simulated|never-created/.test(path))).toEqual([])
+  },
+)
 
 test('with the option node, simulate keeps durable actors over a restart', () =>
   simulate(

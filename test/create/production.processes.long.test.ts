@@ -88,7 +88,7 @@ test('the image serves the shop from a file, shows no dashboard, and ends in ord
   await expect(checkHealth()).rejects.toThrow('failed with 1')
 })
 
-test('without a proxy, each address has its own limit of logins, whatever its headers claim', async () => {
+test('without a proxy, each client address has its own rate limit for logins, whatever its forwarding headers claim', async () => {
   const { url } = await startContainer({})
   await expectReady(url)
   const logIn = (localAddress: string, more: object = {}): Promise<number | undefined> =>

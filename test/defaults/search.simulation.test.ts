@@ -24,7 +24,7 @@ test.for([
   { ids: [1, 1, 2], counts: [1, 2, 3], rule: 'a message runs twice' },
   { ids: [2, 1], counts: [1, 2], rule: 'messages change their order' },
   { ids: [1, 2], counts: [1, 1], rule: 'a state is lost' },
-])('the reference model of an actor detects that $rule', ({ ids, counts, rule }) => {
+])('the reference model that checks random actor programs detects that $rule', ({ ids, counts, rule }) => {
   const model = new ActorModel({ name: 'actor', host: 'plain', hasStartedHook: false })
   model.start(0)
   for (const id of [1, 2]) model.call(id, { do: 'count' }, 0)

@@ -84,7 +84,7 @@ describe('the buttons of --serve', () => {
     expect(await press('#grow')).toMatch(new RegExp(`^Added node-[23]\\. [1-9]\\d airports moved, ${NO_LOSS}`))
   })
 
-  test('a thread that hangs is replaced, also a second time on one node, and keeps its number', async () => {
+  test("a thread that the demo's button hangs is replaced, also a second time on one node, and keeps its number", async () => {
     const hung = new Set<string>()
     for (let presses = 0; hung.size === presses; presses++) {
       const line = await press('#hang')
@@ -183,7 +183,7 @@ describe('what no button does to --serve', () => {
     await expectNewCluster("without node-2, the runways' replicas have no majority")
   })
 
-  test('while most nodes are frozen the page says so and refuses orders, and then the cluster is replaced', async () => {
+  test('while most nodes are frozen the demo page says so and refuses commands, and then the cluster is replaced', async () => {
     for (const pid of childrenOf(demo.pid)) process.kill(pid, 'SIGSTOP')
     await expect.poll(() => page.textContent('#state'), SOON).toBe('Stalled')
     await page.locator('#grow').press('Enter')

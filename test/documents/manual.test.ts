@@ -124,7 +124,7 @@ test('the budgets of all parts add up to at most 75,000 words', () => {
   expect(Object.values(PART_BUDGETS).reduce((sum, words) => sum + words)).toBeLessThanOrEqual(75_000)
 })
 
-test('only the page about upgrades and the changelog speak of earlier versions', () => {
+test('only the upgrade page and the changelog mention earlier versions', () => {
   const manual = pages.filter(file => /^(README|docs\/(?!reference\/(compatibility|benchmarks)))/.test(file))
   expect(manual.filter(file => /\brelease \d|\s0\.[1-7]\.0\b/i.test(read(file)))).toEqual([])
 })

@@ -241,7 +241,7 @@ async function refusalOf(call: Call, options: unknown, mustReject = false): Prom
   }
 }
 
-test.for(ROWS)('%s refuses wrong options', async ([name, valid, call, required]) => {
+test.for(ROWS)('%s throws for an unknown or invalid option', async ([name, valid, call, required]) => {
   const missed: string[] = []
   const expectRefusal = async (what: string, options: unknown, wanted: string): Promise<void> => {
     const refusal = await refusalOf(call, options, name.startsWith('async '))

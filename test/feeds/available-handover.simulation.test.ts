@@ -111,8 +111,9 @@ test.for(CASES)(
   'no subscriber of an available actor misses an event at a $change, with $copies copies (seed $seed)',
   expectNoLoss,
 )
-test.for(['join', 'leave'] as const)('a subscription beyond the first 1,000 misses no event at a %s', change =>
-  expectNoLoss({ change, copies: 3, seed: 1, hasSharedSubscription: true }),
+test.for(['join', 'leave'] as const)(
+  'a subscriber of an available actor with over 1,000 subscribers misses no event at a %s',
+  change => expectNoLoss({ change, copies: 3, seed: 1, hasSharedSubscription: true }),
 )
 
 test('a subscriber gets the events of the next replica if the one that it follows is killed during a handover', () =>

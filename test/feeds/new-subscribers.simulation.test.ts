@@ -73,7 +73,7 @@ function logsOf(sim: Simulation): string[] {
   return logs
 }
 
-test('a subscriber gets an event that is emitted right after its spawn, on any threads', () =>
+test('an actor that subscribes while it starts gets an event emitted right after its spawn, on any threads', () =>
   simulate(
     1,
     async sim => {
@@ -141,7 +141,7 @@ test.for(['plain', 'sharded', 'persistent', 'available'] as const)(
     ),
 )
 
-test('children get the event of a started hook that waits for them, also those that share a subscription', () =>
+test('children that subscribe to their parent get the event of its started hook that awaits them, even with a shared subscription', () =>
   simulate(
     1,
     async sim => {
@@ -174,7 +174,7 @@ test('a turn that subscribes ends although the publisher is unreachable, and the
     { nodes: 3, threads: 0 },
   ))
 
-test('the delays of subscribing to several unreachable publishers do not add up, and later turns wait again', () =>
+test('waits for several unreachable publishers do not add up in one actor, and its later turns await confirmation again', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -23,20 +23,22 @@ describe.for(Object.keys(HOSTS) as (keyof typeof HOSTS)[])('%s', host => {
     ['every', 'every', 'tick', 40],
     [undefined, 'follow', 'credit', 1],
     ['follow', 'follow with other arguments', 'other credit', 1],
-  ] as const)('with %j in started, a key stays awake when a call sets %j', ([plan, act, what, count]) =>
-    simulate(1, async sim => {
-      const publisher = (await sim.spawn(sharded(bank, { shards: 1, idle: 1_000 }))).at('main')
-      const { group, logs } = await open(sim, host, { ...(plan && { plan }), bank: publisher })
-      await group.at('k').ask.act(act)
-      await sim.sleep(20_200)
-      await publisher.ask.credit(1)
-      await sim.sleep(200)
-      expect([await group.at('k').ask.count(what), logs]).toEqual([count, []])
-    }),
+  ] as const)(
+    'with %j set in the started hook, a key is not passivated once a handler sets %j',
+    ([plan, act, what, count]) =>
+      simulate(1, async sim => {
+        const publisher = (await sim.spawn(sharded(bank, { shards: 1, idle: 1_000 }))).at('main')
+        const { group, logs } = await open(sim, host, { ...(plan && { plan }), bank: publisher })
+        await group.at('k').ask.act(act)
+        await sim.sleep(20_200)
+        await publisher.ask.credit(1)
+        await sim.sleep(200)
+        expect([await group.at('k').ask.count(what), logs]).toEqual([count, []])
+      }),
   )
 
   test.for(['every', 'a chain of after', 'follow', 'a child that is told to tick'] as const)(
-    'a key sleeps although started sets %j',
+    'a key is passivated although its started hook sets %j',
     plan =>
       simulate(1, async sim => {
         const { group, logs } = await open(sim, host, {
@@ -50,7 +52,7 @@ describe.for(Object.keys(HOSTS) as (keyof typeof HOSTS)[])('%s', host => {
   )
 })
 
-test('a key stays awake for a distant timer, and sleeps when that has fired', () =>
+test('a key is not passivated while a far-off timer is pending, and is passivated after it has fired', () =>
   simulate(1, async sim => {
     const { group, logs } = await open(sim, 'checkpoint', {}, 600_000)
     await group.at('k').ask.act('after two hours')
@@ -59,7 +61,7 @@ test('a key stays awake for a distant timer, and sleeps when that has fired', ()
     expect(await group.at('k').ask.count('late')).toBe(1)
   }))
 
-test('keys stay awake after a join and a leave, and sleep once their timers are cancelled', () =>
+test('keys with timers stay awake through a join and a leave, and are passivated once their timers are cancelled', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -84,29 +86,31 @@ test('keys stay awake after a join and a leave, and sleep once their timers are 
     { nodes: 1, threads: 1 },
   ))
 
-test.for(['has stopped', 'is lost with its node'])('a key sleeps without a warning once its publisher %s', end =>
-  simulateNodes(
-    1,
-    async cluster => {
-      const a = cluster.system('a')
-      const publisher = await a.spawn(bank, undefined, { on: node('c') })
-      const { group, logs } = await open(a, 'plain', { bank: publisher })
-      cluster.system('b').on('log', ({ text }) => void logs.push(text))
-      cluster.system('c').on('log', ({ text }) => void logs.push(text))
-      const keys = ['a', 'b', 'c', 'd'].map(key => group.at(key))
-      await Promise.all(keys.map(key => key.ask.act('follow')))
-      await a.sleep(8_000)
-      expect(logs).toEqual([])
-      if (end === 'has stopped') await publisher.stop()
-      else cluster.kill('c')
-      await a.sleep(15_000)
-      await Promise.all(keys.map(key => key.ask.count('')))
-      logs.length = 0
-      await a.sleep(8_000)
-      expect(logs).toEqual(keys.map(() => 'asleep'))
-    },
-    { nodes: 3, threads: 0 },
-  ),
+test.for(['has stopped', 'is lost with its node'])(
+  'a subscribed key is passivated without a warning once its publisher %s',
+  end =>
+    simulateNodes(
+      1,
+      async cluster => {
+        const a = cluster.system('a')
+        const publisher = await a.spawn(bank, undefined, { on: node('c') })
+        const { group, logs } = await open(a, 'plain', { bank: publisher })
+        cluster.system('b').on('log', ({ text }) => void logs.push(text))
+        cluster.system('c').on('log', ({ text }) => void logs.push(text))
+        const keys = ['a', 'b', 'c', 'd'].map(key => group.at(key))
+        await Promise.all(keys.map(key => key.ask.act('follow')))
+        await a.sleep(8_000)
+        expect(logs).toEqual([])
+        if (end === 'has stopped') await publisher.stop()
+        else cluster.kill('c')
+        await a.sleep(15_000)
+        await Promise.all(keys.map(key => key.ask.count('')))
+        logs.length = 0
+        await a.sleep(8_000)
+        expect(logs).toEqual(keys.map(() => 'asleep'))
+      },
+      { nodes: 3, threads: 0 },
+    ),
 )
 
 test.for([

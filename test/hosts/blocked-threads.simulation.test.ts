@@ -69,7 +69,7 @@ test.for(CASES)('a blocked thread with %s is %s', async ([, fate, setUp]) => {
   expect(found).toBe(fate)
 })
 
-test('an explicit endBlockedAfter ends any thread, even if it is 10 s', () =>
+test('with an explicit endBlockedAfter, even the default 10 s, a blocked thread is ended although its actors lose state', () =>
   simulate(1, async sim => expect(await sim.spawn(plain, undefined, ONE).then(() => fateOf(sim))).toBe('ended'), {
     endBlockedAfter: 10_000,
   }))

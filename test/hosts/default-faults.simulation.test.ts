@@ -69,23 +69,25 @@ function staged(body: () => Promise<void>): Promise<void> {
   })
 }
 
-test.each(Object.keys(HOSTS))('%s keeps its state, its pipes and one timer through errors and timeouts', host =>
-  staged(async () => {
-    const ref = await HOSTS[host]!()
-    const model: string[] = []
-    for (let round = 0; round < 10; round++) {
-      ref.tell.add(`${round}`)
-      ref.tell.addLater(`${round} piped`)
-      model.push(`${round}`, `${round} piped`)
-      await expect(ref.ask.fail()).rejects.toMatchObject({ code: 'fault' })
-      await expect(ref.ask.slow()).rejects.toMatchObject({ code: 'turn-expired' })
-      await sim.sleep(600)
-    }
-    const { notes, ticks } = await ref.ask.read()
-    expect([notes, new Set(decisions)]).toEqual([model, new Set(['resume'])])
-    await sim.sleep(10_000)
-    expect([10, 11]).toContain((await ref.ask.read()).ticks - ticks)
-  }),
+test.each(Object.keys(HOSTS))(
+  'with default supervision, %s keeps its state, its pipes and a single timer through errors and timeouts',
+  host =>
+    staged(async () => {
+      const ref = await HOSTS[host]!()
+      const model: string[] = []
+      for (let round = 0; round < 10; round++) {
+        ref.tell.add(`${round}`)
+        ref.tell.addLater(`${round} piped`)
+        model.push(`${round}`, `${round} piped`)
+        await expect(ref.ask.fail()).rejects.toMatchObject({ code: 'fault' })
+        await expect(ref.ask.slow()).rejects.toMatchObject({ code: 'turn-expired' })
+        await sim.sleep(600)
+      }
+      const { notes, ticks } = await ref.ask.read()
+      expect([notes, new Set(decisions)]).toEqual([model, new Set(['resume'])])
+      await sim.sleep(10_000)
+      expect([10, 11]).toContain((await ref.ask.read()).ticks - ticks)
+    }),
 )
 
 test('a timeout restarts an actor whose state cannot be copied, runs `stopping` once, and never ends it', () =>
@@ -110,7 +112,7 @@ test('a move and a drain that wait for a turn continue with a copy of the state 
     expect([count, hooks.at(-1)]).toEqual([2, 'stopping: stopped'])
   }))
 
-test('a checkpoint has the state that a timeout has left', () =>
+test("after a turn times out, the actor's checkpoint has the state as that turn left it", () =>
   staged(async () => {
     const ref = await sim.spawn(saved, undefined, { on: thread(1) })
     await ref.ask.add('first')
@@ -128,7 +130,7 @@ export const parent = behavior(import.meta, {
   handlers: { breakChild: ctx => ctx.state.child!.tell.fail(), add: ctx => ctx.state.child!.ask.add('note') },
 })
 
-test('a parent replaces a child that escalates, however often', () =>
+test('a parent respawns a child that escalates its fault, however often that happens', () =>
   staged(async () => {
     const ref = await sim.spawn(parent)
     for (let round = 0; round < 10; round++) {

@@ -36,7 +36,7 @@ test('objects without a prototype stay so in an init, an argument and a reply on
     { nodes: 2 },
   ))
 
-test('the init, the arguments and the timers of a replica have a prototype', () =>
+test('in a replicated actor, objects without a prototype get one in the init, in arguments and in timers', () =>
   simulate(1, async sim => {
     const ref: any = await sim.spawn(replicated(echo, { name: 'echo', replicas: 1, durable: false }), groups())
     await ref.ask.echo(groups())

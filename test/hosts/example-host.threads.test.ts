@@ -12,7 +12,7 @@ import { tally } from '../fixtures/tally.ts'
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
 
-test('the example shows the whole host, which has under 30 lines and imports public names only', () => {
+test("the manual's example of a custom host is complete, has under 30 lines, and imports only public names", () => {
   const host = read('../fixtures/example-host.ts')
   expect(read('../../docs/examples/host.ts')).toContain(host)
   expect(host.split('\n').length).toBeLessThan(30)
@@ -24,7 +24,7 @@ test('the example shows the whole host, which has under 30 lines and imports pub
 test.for([
   ['the example', perKey],
   ['a host written by hand', perKeyByHand],
-] as const)('%s gets doors, idempotency keys and the dashboard', async ([, host]) => {
+] as const)('the custom host %s works with HTTP doors, idempotency keys and the dashboard', async ([, host]) => {
   await using system = await createSystem({ threads: 2 })
   const tallies = await system.spawn(host(tally, 'tallies'))
   for (const _ of ['one gateway', 'another']) {

@@ -71,7 +71,7 @@ test.for<[string, Open, RegExp]>([
     faulty('drops'),
     /loses a call although no node was lost: .* tell .* leaves\)/,
   ],
-])('checkHost rejects %s', async ([, open, what]) => {
+])('checkHost fails for a faulty host: %s', async ([, open, what]) => {
   const error = await checkHost(2, open).catch((thrown: Error) => thrown)
   expect(error).toMatchObject({ name: 'SimulationFailed', seed: 2 })
   expect(error!.message).toMatch(what)

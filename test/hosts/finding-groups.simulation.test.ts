@@ -34,7 +34,7 @@ test('lookup finds a replicated actor, also after a restart, and never creates o
     expect(await cluster.system('c').go(addToReplicated()).done).toBe(2)
   }))
 
-test('lookup says why it does not find an actor that a host runs', () =>
+test("lookup's error explains why it cannot find an actor that a host such as sharded runs", () =>
   simulate(1, async sim => {
     const log: string[] = []
     sim.on('log', ({ text }) => log.push(text))

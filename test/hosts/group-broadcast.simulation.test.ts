@@ -166,7 +166,7 @@ test('a broadcast names an unreachable shard or node, and the others reply befor
     cluster.mend('a', 'b')
   }))
 
-test('a key that refuses or is late is named, and awaiting the broadcast rejects', () =>
+test('a broadcast names each key that refuses or misses the deadline, and awaiting the whole broadcast rejects', () =>
   simulate(1, async sim => {
     sleep = ms => sim.sleep(ms)
     const group = await sim.spawn(sharded(member, { shards: 1 }))
@@ -229,7 +229,7 @@ test('broadcasts neither wake a key nor keep it awake', () =>
     await expect(group.at('ann').ask.tellAll(1)).rejects.toThrow('a broadcast cannot be')
   }))
 
-test('hosts that cannot broadcast refuse', () =>
+test('a broadcast to a group whose host does not support it is refused', () =>
   simulateNodes(1, async cluster => {
     const a = cluster.system('a')
     const counter = behavior(import.meta, { name: 'votes', state: () => mergeable({}), handlers: { get: () => 0 } })

@@ -48,7 +48,7 @@ test('the example of keyedHost spreads its keys over the nodes, and keeps their 
     expect(new Set(await Promise.all(keys.map(key => counters.at(key).ask.add())))).toEqual(new Set([2]))
   }))
 
-test('a group outlives the only node that has spawned it', () =>
+test('a keyedHost group keeps running after the only node that has spawned it is gone', () =>
   simulateNodes(2, async cluster => {
     const holder = behavior(import.meta, {
       name: 'holder',
@@ -63,7 +63,7 @@ test('a group outlives the only node that has spawned it', () =>
     for (const key of keysOf(20)) expect(await found.ask.add(key)).toBe(1)
   }))
 
-test('a call with an idempotency key that is under way in a leave is answered, and runs once', () =>
+test('a keyedHost call with an idempotency key that is running while its node leaves is answered, and runs once', () =>
   simulateNodes(3, async cluster => {
     const counters = await open(cluster, 'b')
     // Most of these calls still wait in a mailbox when their actor moves.
@@ -91,7 +91,7 @@ test('the options of a keyedHost reach every thread, and a router returns to its
     expect([await rooms.at('eu/1').ask.add(), await rooms.at('eu/1').ask.where()]).toEqual([12, 'a/1'])
   }))
 
-test('once the routers are known, a send chooses its router by routerOf, without a turn of the proxy', () =>
+test("once a keyedHost's routers are known, a send goes straight to the router that routerOf names, bypassing the proxy", () =>
   simulate(1, async system => {
     const routed: string[] = []
     const byLength = keyedHost(import.meta, {
@@ -146,7 +146,7 @@ test('a keyedHost admits the repeat of an idempotent call that has already run',
     await expect(ann.ask.add()).rejects.toMatchObject({ ran: 'no' })
   }))
 
-test('the leave of the last node counts the keys as lost, and not the routers', () =>
+test('when the last node of a keyedHost leaves, its report counts the keys as lost, but not the routers', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -165,7 +165,7 @@ test("messages that are queued when a key's actor stops go to the key's next act
     expect(await Promise.all([ann.ask.add(), ann.stop(), ann.ask.add()])).toEqual([3, undefined, 1])
   }))
 
-test.for([1, 2])('all keys answer again after the loss of thread %i', lost =>
+test.for([1, 2])('all keys of a keyedHost answer again after thread %i is lost', lost =>
   simulate(
     lost,
     async system => {
@@ -181,7 +181,7 @@ test.for([1, 2])('all keys answer again after the loss of thread %i', lost =>
   ),
 )
 
-test('a router that is cut off is replaced only when its node is declared down', () =>
+test('a keyedHost router that a partition cuts off is replaced only when its node is declared down', () =>
   simulateNodes(5, async cluster => {
     const host = regional(counter, 'rooms', { regions: { eu: node('c') } })
     const [onA, onC] = [await cluster.system('a').spawn(host), await cluster.system('c').spawn(host)]

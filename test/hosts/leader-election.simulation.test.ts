@@ -7,7 +7,7 @@ import { campaign, openElection } from '../fixtures/leader-election.ts'
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
 
-test('the example shows the election that is tested here', () =>
+test("the manual's example of leader election is the code that these tests run", () =>
   expect(read('../../docs/examples/leader.ts')).toContain(read('../fixtures/leader-election.ts')))
 
 /** Starts a candidate on each node. A leader writes its name every 200 ms. */

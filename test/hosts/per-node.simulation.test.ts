@@ -105,7 +105,7 @@ test('a perNode call to a removed or unknown node fails without running, and one
     expect([await ref.at('b').ask.where(), await ref.at('c').ask.seen()]).toEqual(['b', range(50)])
   }))
 
-test("a node's own spawn replaces the actor that another node has started with another init", () =>
+test("a node's own perNode spawn replaces the actor that another node has started there with a different init", () =>
   simulateNodes(1, async cluster => {
     const ref = await cluster.system('a').spawn(perNode(local, { init: 'of a' }))
     expect(await ref.at('b').ask.label()).toBe('of a')
@@ -141,7 +141,7 @@ test('a perNode ref that is sent, moved or stored reaches the actor on the node 
     expect(await stored.ask.call()).toEqual([expect.stringMatching(/^[abc]$/), 'c'])
   }))
 
-test.for([1, 2, 3])('after its thread is lost, the actor continues from its checkpoint: seed %i', seed =>
+test.for([1, 2, 3])('after its thread is lost, a perNode actor continues from its checkpoint: seed %i', seed =>
   simulateNodes(seed, async cluster => {
     const [a, b] = [cluster.system('a'), cluster.system('b')]
     const ref = await a.spawn(perNode(local))
@@ -179,7 +179,7 @@ const counted = wrapper(import.meta, {
   handlers: { calls: ctx => ctx.state.calls },
 })
 
-test('the members of a pool of wrapped actors use all threads, and stay in a drain', () =>
+test('the members of a perNode pool of wrapped actors use all threads, and stay on their node when it is drained', () =>
   simulateNodes(
     1,
     async cluster => {
@@ -219,7 +219,7 @@ const serving = behavior(import.meta, {
 })
 
 test.for(['pinToNode', 'perNode', 'perNode(pool)'])(
-  'a service with goroutines on all threads does not delay a leave: %s',
+  "a perNode service with goroutines on all threads does not delay its node's leave: %s",
   how =>
     simulateNodes(
       1,

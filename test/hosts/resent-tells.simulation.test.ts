@@ -65,7 +65,7 @@ test.for(Object.entries(HOSTS))("%s handles each tell once, although the leader'
   }),
 )
 
-test('a persistent actor gets the tells that were in its mailbox when its node was killed', () =>
+test('a persistent actor still gets the tells from a replicated actor that were in its mailbox when its node was killed', () =>
   simulateNodes(1, async cluster => {
     const system = cluster.system('c')
     const slow = behavior(import.meta, {

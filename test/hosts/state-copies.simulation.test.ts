@@ -102,7 +102,7 @@ const play = (run: (sim: Simulation) => Promise<void>): Promise<void> => simulat
 
 describe.for(Object.entries({ move, checkpoint, eviction, timeout, wake }))('%s', ([, host]) => {
   test.for(Object.entries({ plain: cartWith, wrapped: (more?: object) => passing(cartWith(more)) }))(
-    'keeps the getters and dictionaries of state(): %s',
+    "a copy of an actor's state keeps the getters and null-prototype objects from state(): %s",
     ([, cart]) =>
       play(async sim => {
         const [ref, copy] = await host(sim, cart)
@@ -116,7 +116,7 @@ describe.for(Object.entries({ move, checkpoint, eviction, timeout, wake }))('%s'
 })
 
 test.for(Object.entries({ move, checkpoint, eviction, timeout }))(
-  "%s keeps a handler's dictionaries and the options of refs",
+  '%s keeps the null-prototype objects and the ref options that a handler has put into the state',
   ([, host]) =>
     play(async sim => {
       const [ref, copy] = await host(sim, cartWith)
@@ -128,7 +128,7 @@ test.for(Object.entries({ move, checkpoint, eviction, timeout }))(
 
 const traveller = cartWith({ name: 'traveller' })
 
-test('a key that leaves with its node keeps its getters and dictionaries', () =>
+test("a sharded key that moves because its node leaves keeps its state's getters and null-prototype objects", () =>
   simulateNodes(
     1,
     async cluster => {
@@ -150,18 +150,20 @@ const LOSSES = [
   ['getter in a Map', 'state.more[…].size is a getter inside'],
 ] as const
 
-test.for(LOSSES)('a state that a copy would change makes a move fail, and a checkpoint fault: %s', ([change, text]) =>
-  play(async sim => {
-    const faults: string[] = []
-    sim.on('fault', ({ error }) => faults.push(String(error)))
-    const [ref, copy] = await move(sim, cartWith)
-    await ref.ask.change(change)
-    await expect(copy()).rejects.toMatchObject({ why: 'state', message: expect.stringContaining(text) })
-    expect(await ref.ask.add(1)).toEqual([2, false, false])
-    ;(await checkpoint(sim, cartWith))[0].tell.change(change)
-    await sim.sleep(100)
-    expect(faults).toEqual([expect.stringContaining(text)])
-  }),
+test.for(LOSSES)(
+  'a state that cannot be copied faithfully makes a move fail, and a checkpoint fault: %s',
+  ([change, text]) =>
+    play(async sim => {
+      const faults: string[] = []
+      sim.on('fault', ({ error }) => faults.push(String(error)))
+      const [ref, copy] = await move(sim, cartWith)
+      await ref.ask.change(change)
+      await expect(copy()).rejects.toMatchObject({ why: 'state', message: expect.stringContaining(text) })
+      expect(await ref.ask.add(1)).toEqual([2, false, false])
+      ;(await checkpoint(sim, cartWith))[0].tell.change(change)
+      await sim.sleep(100)
+      expect(faults).toEqual([expect.stringContaining(text)])
+    }),
 )
 
 test.for([
@@ -219,7 +221,7 @@ function withVariable(): State {
     },
   }
 }
-test('a move refuses a getter that reads both this and a variable of state()', () =>
+test('a move fails if a getter in the state reads both `this` and a closure variable of state()', () =>
   play(async sim => {
     const handlers = { add: ({ state }: Context<State>) => (state['prices'].push(1), state['total']) }
     const [ref, copy] = await move(sim, () => cartWith({ name: 'mixed', state: withVariable, handlers }))
@@ -228,7 +230,7 @@ test('a move refuses a getter that reads both this and a variable of state()', (
     expect(await ref.ask.add()).toBe(4)
   }))
 
-test('a flat state keeps its getter through checkpoints', () =>
+test('a state of primitives with a getter keeps that getter through checkpoints', () =>
   play(async sim => {
     const state = (): State => ({
       count: 0,

@@ -43,7 +43,7 @@ test('readonly calls of an unknown key answer from an initial state, and only a 
     expect(await replicas(pages.at('about')).inspect()).toHaveProperty('voters')
   }))
 
-test('a read sees a write through another node, also after the loss of any node', () =>
+test('a readonly call to a replicated key sees a write made through another node, also after any node is lost', () =>
   simulateNodes(
     3,
     async cluster => {

@@ -171,7 +171,7 @@ describe.each(Object.entries(frameworks))('%s', (framework, mount) => {
     ['key-middleware', 401],
     ['allow', 403],
     ['enter', 403],
-  ])('%s guards each read, call, upload and feed', async (guard, status) => {
+  ])('the guard %s keeps a refused caller from each read, call, upload and feed of a door', async (guard, status) => {
     const api = await open()
     const ann = client<any>(api, { headers: () => ({ cookie: 'ann' }), problem: () => {} }) as any
     // a member follows the room throughout, so the gateway holds a shared live answer and recent events
@@ -184,7 +184,7 @@ describe.each(Object.entries(frameworks))('%s', (framework, mount) => {
   test.each([
     ['run-middleware', 401],
     ['run-allow', 403],
-  ])('%s guards the signals of a workflow', async (guard, status) => {
+  ])('the guard %s keeps a refused caller from sending signals to a workflow', async (guard, status) => {
     expect(await wrongWays(waysToRun, await open(), guard, status)).toEqual([])
     // three ways in two spellings, all of ann's
     expect(await approvals.at(key(guard)).ask.status()).toMatchObject({ signals: 6 })
@@ -257,28 +257,31 @@ test('when enter refuses a call, the log suggests a second door for public handl
   await expect.poll(() => logged.join()).toMatch(/'admit' has refused a call of 'say'.*second door/)
 })
 
-test.each(['admit', 'isMember'] as const)("a removed member's streamed reply ends, and no other: %s", async enter => {
-  const api = gateway(system, { room: door(rooms, { ...exposed, allow: user, enter }) }, { identify })
-  const key = `stream of ${enter}`
-  await rooms
-    .at(key)
-    .with({ caller: user('bob') })
-    .ask.join()
-  const streamOf = (cookie: string) =>
-    client(api, { headers: () => ({ cookie }) })
-      .room.at(key)
-      .ask.numbers()
-  const [ofAnn, ofBob] = [await streamOf('ann'), await streamOf('bob')]
-  const readUpTo = async (last: number, numbers: AsyncIterable<number>): Promise<void> => {
-    for await (const number of numbers) if (number === last) break
-  }
-  await rooms.at(key).ask.remove('bob')
-  const staying = readUpTo(60, ofAnn)
-  await expect(readUpTo(60, ofBob)).rejects.toMatchObject({ status: 403, ran: 'yes' })
-  await staying
-})
+test.each(['admit', 'isMember'] as const)(
+  "the streamed reply to a caller whom enter no longer admits ends, and other callers' streams go on: %s",
+  async enter => {
+    const api = gateway(system, { room: door(rooms, { ...exposed, allow: user, enter }) }, { identify })
+    const key = `stream of ${enter}`
+    await rooms
+      .at(key)
+      .with({ caller: user('bob') })
+      .ask.join()
+    const streamOf = (cookie: string) =>
+      client(api, { headers: () => ({ cookie }) })
+        .room.at(key)
+        .ask.numbers()
+    const [ofAnn, ofBob] = [await streamOf('ann'), await streamOf('bob')]
+    const readUpTo = async (last: number, numbers: AsyncIterable<number>): Promise<void> => {
+      for await (const number of numbers) if (number === last) break
+    }
+    await rooms.at(key).ask.remove('bob')
+    const staying = readUpTo(60, ofAnn)
+    await expect(readUpTo(60, ofBob)).rejects.toMatchObject({ status: 403, ran: 'yes' })
+    await staying
+  },
+)
 
-test('a key that no store can hold gets a 400, and starts no actor', async () => {
+test('an HTTP call with an actor key that no store can hold gets a 400, and starts no actor', async () => {
   const { post } = openRooms(await system.spawn(sharded(persistent(room), { name: 'long rooms', shards: 1 })))
   const statuses = ['a%00', 'é'.repeat(501), 'é'.repeat(500)].map(
     async key => (await post(`room/${key}/say`, { cookie: 'ann' })).status,
@@ -286,7 +289,7 @@ test('a key that no store can hold gets a 400, and starts no actor', async () =>
   expect(await Promise.all(statuses)).toEqual([400, 400, 200])
 })
 
-test('a member who is removed while the body of a call is on its way is refused', async () => {
+test('a caller who loses access while the body of a call is still arriving is refused by the enter check', async () => {
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
   const writer = writable.getWriter()
   const response = openRooms(rooms).post('room/slow/say', { cookie: 'ann', ...JSON_TYPE }, readable)
@@ -297,7 +300,7 @@ test('a member who is removed while the body of a call is on its way is refused'
   expect((await response).status).toBe(403)
 })
 
-test('a call that enter refuses stores no key', async () => {
+test("a call that the door's enter check refuses creates no key in the store", async () => {
   const group = await system.spawn(sharded(persistent(room), { name: 'unknown rooms', shards: 1 }))
   const { post } = openRooms(group)
   expect((await post('room/new/say', { cookie: 'bob', 'idempotency-key': 'k' })).status).toBe(403)
@@ -307,7 +310,7 @@ test('a call that enter refuses stores no key', async () => {
 
 // ── what leaves the server ────────────────────────────────────────────────────────────────────────────────────────
 
-test("no handler of a workflow's door reveals a step's error, and each passes a declared refusal on", async () => {
+test("a workflow's door never reveals a step's internal error, and passes a declared refusal on", async () => {
   const payments = await system.spawn(sharded(payment, { shards: 1 }))
   const { runs } = client(
     gateway(system, {
@@ -344,11 +347,14 @@ test.each([
   ['rejected', 409],
   ['expired', 409],
   ['stopped', 409],
-])('the refusal %s arrives with its text and the status %i', async (code, status) => {
-  const { it } = client(gateway(system, { it: door(banks.at('a'), { calls: ['refuse'], allow: anyone }) }))
-  await expect(it.ask.refuse(code)).rejects.toMatchObject({ status, code, message: 'our own text', ran: 'yes' })
-  await expect(it.ask.refuse(code)).rejects.toSatisfy(refusal(code).is)
-})
+])(
+  "a handler's refusal with the code %s reaches the HTTP caller with its text and the status %i",
+  async (code, status) => {
+    const { it } = client(gateway(system, { it: door(banks.at('a'), { calls: ['refuse'], allow: anyone }) }))
+    await expect(it.ask.refuse(code)).rejects.toMatchObject({ status, code, message: 'our own text', ran: 'yes' })
+    await expect(it.ask.refuse(code)).rejects.toSatisfy(refusal(code).is)
+  },
+)
 
 // ── who calls ─────────────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -45,7 +45,7 @@ const isBob = ({ name }: { name: string }): boolean => name === 'bob'
 const wait = (cluster: SimulatedNodes, ms: number): Promise<unknown> => cluster.system('a').sleep(ms)
 const followers = (...all: { following: Set<string> }[]): string[] => all.map(({ following }) => [...following].join())
 
-test('dismiss() ends the feeds and starting calls of its user at all gateways, and those of no other user', () =>
+test("dismiss() ends the matching user's feeds and pending calls at all gateways, and those of no other user", () =>
   simulateNodes(1, async cluster => {
     const all = await Promise.all(['a', 'a', 'b', 'b', 'c'].map(node => gatewayOn(cluster, node)))
     const calls = ['bob', 'cy'].map(all[2]!.beginCall)

@@ -86,7 +86,7 @@ describe('views', () => {
     }
   })
 
-  test('the list of locks and each lock lead to the leader of their server', async () => {
+  test("in the dashboard, the list of locks and each lock's page link to the leader of their lock server", async () => {
     const page = await open()
     await show(page, VIEWS.locks)
     const links = table(page, 'Lock servers').getByRole('link')

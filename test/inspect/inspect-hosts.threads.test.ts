@@ -114,7 +114,7 @@ test('a plain lock server shows its holder, who learns that the lock is broken',
   await expect.poll(() => held.signal.aborted, { timeout: 10_000 }).toBe(true)
 })
 
-test("an operator's action that may yet take effect is reported neither as failed nor as done", async () => {
+test("an operator's action whose outcome is unknown is reported neither as failed nor as done", async () => {
   await using own = await createSystem({ threads: 0, askDeadline: 200 })
   own.on('log', () => {})
   const operator = await inspect(own, { actions: true })

@@ -115,7 +115,7 @@ test('the threads of a task and of its goroutine both close its mailbox, without
 })
 
 test.each([0, 1, 2])(
-  'a job of `started` runs once, and the copy of its task from after %i moves works',
+  'a job goroutine of the started hook runs once, and a task obtained after %i moves still gives its result',
   async before => {
     for (const seed of SEEDS) {
       starts = 0

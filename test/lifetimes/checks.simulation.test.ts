@@ -73,7 +73,7 @@ test.for(CASES)('the search notices that %s', async ([rule, check, falsify]) => 
 })
 
 test.for([true, false])(
-  'the random search detects whether cleanup after a stop runs in ctx.shield: %s',
+  'the random program search can tell whether cleanup after a stop runs in ctx.shield: %s',
   async isShielded => {
     const guarded: Step = { do: 'finally', cleanup: 'send', isShielded, body: [{ do: 'sleep', ms: 900 }] }
     const history = await execute(programOf({ do: 'go', isAwaited: false, stopAfter: 100, body: [guarded] }))

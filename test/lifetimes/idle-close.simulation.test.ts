@@ -38,7 +38,7 @@ const SEEDS = 25
 const HOPS = 12
 
 test.each(['stay', 'stop', 'have moved'])(
-  'a close waits for a tell that is passed along quick actors that %s',
+  'a close waits for a tell that is forwarded through a chain of fast actors that %s',
   async kind => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       await simulate(

@@ -163,7 +163,7 @@ const ENDS: Record<string, (sim: Simulation) => Promise<unknown>> = {
 }
 
 describe.each(Object.keys(ENDS))('%s', end => {
-  test.each(Object.keys(RECEIVERS))('handles the backlog of %s', async receiver => {
+  test.each(Object.keys(RECEIVERS))('the shutdown first handles the queued messages of %s', async receiver => {
     const run = async (sim: Simulation): Promise<void> => {
       const warnings = warningsOf(sim)
       await sim.leaveOnSignal()
@@ -176,7 +176,7 @@ describe.each(Object.keys(ENDS))('%s', end => {
     await simulateNodes(2, cluster => run(cluster.system('a')), { nodes: 1, threads: 2 })
   })
 
-  test('follows a chain of messages across threads, and waits for a pipe', () =>
+  test('the shutdown waits for a chain of messages across threads, and for a pending ctx.pipe', () =>
     simulate(3, async sim => {
       await sim.leaveOnSignal()
       const [a, b] = await Promise.all([1, 2].map(at => sim.spawn(worker, undefined, { on: thread(at) })))
@@ -186,7 +186,7 @@ describe.each(Object.keys(ENDS))('%s', end => {
       expect(sorted()).toEqual(upTo(101))
     }))
 
-  test('ends an endless chain after 5 s without an error, and logs what it drops', () =>
+  test('the shutdown ends an endless chain of messages after 5 s without an error, and logs what it drops', () =>
     simulate(4, async sim => {
       const warnings = warningsOf(sim)
       await sim.leaveOnSignal()
@@ -309,7 +309,7 @@ test('a close waits only a second for a service that ignores its signal', () =>
 test.each([
   ['sender', 'a'],
   ['receiver', 'b'],
-])('the close of the node of the %s loses no message in transit', async (_, closing) => {
+])('closing the node of the %s loses no message that is in transit between the nodes', async (_, closing) => {
   for (const seed of upTo(3)) {
     done = []
     await simulateNodes(
@@ -341,7 +341,7 @@ describe('ref.stop()', () => {
       await ref.stop()
       expect(sorted()).toEqual(upTo(50))
     }))
-  test("handles a key's backlog that takes longer than an ask", () =>
+  test("handles a key's whole backlog, even if that takes longer than an ask's deadline", () =>
     simulate(12, async sim => {
       const key = (await sim.spawn(sharded(persistent(worker)))).at('a')
       upTo(140).forEach(sendTo(key))

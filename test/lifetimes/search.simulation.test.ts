@@ -30,16 +30,18 @@ async function expectRulesKept(program: Program): Promise<void> {
   expect(rule && (await explain(program, rule))).toBeUndefined()
 }
 
-test.for(KNOWN_PROGRAMS)('the recorded program $seed keeps the rules of stopping and cancellation', program =>
-  expectRulesKept(program),
+test.for(KNOWN_PROGRAMS)(
+  'the saved test program $seed obeys the rules for stopping and cancelling goroutines',
+  program => expectRulesKept(program),
 )
 
-test.for([...seedsFrom(1, SEEDS)])('the random program of seed %i keeps the rules of stopping and cancellation', seed =>
-  expectRulesKept(generate(seed)),
+test.for([...seedsFrom(1, SEEDS)])(
+  'the random program of seed %i obeys the rules for stopping and cancelling goroutines',
+  seed => expectRulesKept(generate(seed)),
 )
 
 test.for([...new Set([...KNOWN_PIPELINES, ...seedsFrom(1, SEEDS)])])(
-  'the random pipeline of seed %i loses no job or call',
+  'the random goroutine pipeline of seed %i loses no job or call',
   async seed => {
     const pipeline = generatePipeline(seed)
     const record = await executePipeline(pipeline)

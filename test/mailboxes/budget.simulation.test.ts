@@ -95,7 +95,7 @@ describe.each<[string, (sim: Simulation) => Promise<Sink[]>]>([
   )
 })
 
-test('tells to many actors with short mailboxes are refused, too, and ready() waits for room', () =>
+test('tells spread over many actors with short mailboxes also throw at the memory budget, and ready() waits for room', () =>
   run(async sim => {
     const gate = sim.channel<true>()
     const all = await Promise.all(Array.from({ length: 100 }, () => sim.spawn(sink, undefined, { on: thread(0) })))
@@ -148,7 +148,7 @@ test.each<[string, (sim: Simulation, next: Sink) => Promise<unknown>]>([
 )
 
 test.each([false, true])(
-  'handlers whose own messages fill the memory budget forward them all, with ready(): %s',
+  'handlers whose own queued messages fill the memory budget can still forward them all, with ready(): %s',
   isPaced =>
     run(async sim => {
       const last = await sim.spawn(sink, undefined, { on: thread(0) })
@@ -253,7 +253,7 @@ test('timers, events and replies get through while every tell is refused', () =>
     expect(await hearing.ask.heard()).toEqual([1])
   }))
 
-test('more than 65,536 asks may wait', () =>
+test('more than 65,536 asks can wait in one mailbox', () =>
   simulate(
     1,
     async sim => {
@@ -346,20 +346,22 @@ const narrow = behavior(import.meta, {
   mailbox: { capacity: 20 },
 })
 
-test.each(['leastBusy', 'roundRobin'] as const)("a pool's ready() waits for members that have a limit: %s", strategy =>
-  run(async sim => {
-    worked = 0
-    const workers = await sim.spawn(pool(narrow, { size: 2, strategy }))
-    for (let n = 1; n <= 300; n++) {
-      workers.tell.work()
-      if (n % 10 === 0) await workers.ready()
-    }
-    await sim.sleep(5_000)
-    expect(worked).toBe(300)
-  }),
+test.each(['leastBusy', 'roundRobin'] as const)(
+  "a pool's ready() waits for room in members whose mailboxes have a limit: %s",
+  strategy =>
+    run(async sim => {
+      worked = 0
+      const workers = await sim.spawn(pool(narrow, { size: 2, strategy }))
+      for (let n = 1; n <= 300; n++) {
+        workers.tell.work()
+        if (n % 10 === 0) await workers.ready()
+      }
+      await sim.sleep(5_000)
+      expect(worked).toBe(300)
+    }),
 )
 
-test('a subscriber that shares its subscription misses no event in a move', () =>
+test("a subscriber that shares its thread's subscription misses no event when it moves", () =>
   simulate(
     1,
     async sim => {

@@ -33,7 +33,7 @@ test('a backlog that is larger than the heap of its thread arrives whole', async
   expect(await to.ask.values()).toEqual([bytes])
 }, 60_000)
 
-test('a backlog on the thread of its sender stays out of the heap', async () => {
+test("a large backlog for an actor on the sender's own thread is kept outside the heap", async () => {
   const { to, release } = await spawnHeld(await start({ threads: 0, messageMemory: 256 * MIB }), 0)
   const before = getHeapStatistics().external_memory
   expect(await flood(to, 10_000, undefined, BALLAST)).toBe(10_000)

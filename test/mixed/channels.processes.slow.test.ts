@@ -55,7 +55,9 @@ test('a loop with prefetch reads on when the home moves to a node of the previou
   for (const { stderr } of cluster.members) expect(stderr).toBe('')
 })
 
-test('the channel of produce() is recognized on arrival, whichever release has made or passed it', async ({ skip }) => {
+test('a channel of produce() is recognized as such by its receiver, whichever release has created or forwarded it', async ({
+  skip,
+}) => {
   const why = await missing()
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()

@@ -12,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), 'troupe-clients-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 test.skipIf((await missing()) !== undefined).for(['gateway', 'client'])(
-  "a page follows its feeds with the last release's %s",
+  "a browser client's feeds work in combination with the previous release's %s",
   async old => {
     const checkout = join(folder, old)
     const released = await checkOut(checkout, PREVIOUS)

@@ -185,7 +185,7 @@ test.for([
   },
 )
 
-test('a node that the previous release has admitted warns if the cluster still has one of 0.7.0', async ({
+test('a node that joins through the previous release warns if the cluster still has a node of 0.7.0', async ({
   cluster,
 }) => {
   await cluster.start('a', releases.previous, undefined, 0)

@@ -47,7 +47,7 @@ test.each([1, 2, 3].flatMap(seed => [3, 7].map(next => [next, seed] as const)))(
     }, seed),
 )
 
-test('if two running builds differ in a constant of an index, the older refuses a query, and names the constant', () =>
+test('if two running builds differ in a constant that an index uses, the older refuses queries, and names the constant', () =>
   withProcesses(async processes => {
     const running = [await start(processes, 7), await start(processes, 3)]
     await running[1]!.orders.at('a').ask.set(5)

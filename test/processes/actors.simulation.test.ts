@@ -57,7 +57,7 @@ describe('a lone process', () => {
       expect([await requests, processes.logs]).toEqual([0, []])
     }))
 
-  test('reads through a short outage, and waits for the end of a long one', () =>
+  test('answers reads during a short outage of the store, and makes them wait for the end of a long one', () =>
     withProcesses(async processes => {
       const { system, ask } = await start(processes)
       await ask.add()

@@ -35,7 +35,7 @@ test.each(['isFull', 'isDown'] as const)(
     }),
 )
 
-test.each([900, 2_500])('a read on a store that takes %i ms for each call waits for one of them at most', ms =>
+test.each([900, 2_500])('on a store that takes %i ms per call, a readonly call waits for at most one store call', ms =>
   withProcesses(async processes => {
     const server = processes.start(1)
     const ref = await server.spawn(singleton(persistent(tally)))
@@ -51,25 +51,27 @@ test.each([900, 2_500])('a read on a store that takes %i ms for each call waits 
   }),
 )
 
-test.each([0, 1])('a read waits for the store, as another process may have taken over (scripts: %i)', scripts =>
-  withProcesses(async processes => {
-    const server = processes.start(1)
-    const ref = await server.spawn(singleton(persistent(tally)))
-    for (const _outage of [1, 2]) {
-      const count = await ref.ask.add()
-      server.store.isDown = true
-      await processes.sleep(5_000)
-      if (scripts > 0) {
-        const script = processes.start()
-        await (await script.spawn(singleton(persistent(tally)))).ask.add()
-        await script.close()
+test.each([0, 1])(
+  'a readonly call waits for an unreachable store, as another process may have taken over the key (scripts: %i)',
+  scripts =>
+    withProcesses(async processes => {
+      const server = processes.start(1)
+      const ref = await server.spawn(singleton(persistent(tally)))
+      for (const _outage of [1, 2]) {
+        const count = await ref.ask.add()
+        server.store.isDown = true
+        await processes.sleep(5_000)
+        if (scripts > 0) {
+          const script = processes.start()
+          await (await script.spawn(singleton(persistent(tally)))).ask.add()
+          await script.close()
+        }
+        const read = ref.with({ deadline: 60_000 }).ask.get()
+        await processes.sleep(1_000)
+        server.store.isDown = false
+        expect(await read).toBe(count + scripts)
       }
-      const read = ref.with({ deadline: 60_000 }).ask.get()
-      await processes.sleep(1_000)
-      server.store.isDown = false
-      expect(await read).toBe(count + scripts)
-    }
-  }),
+    }),
 )
 
 test.each([0, 3_000])('a process that only reads notices that its commits are lost, after an outage of %i ms', ms =>
@@ -165,7 +167,7 @@ describe.each(['plain', 'persistent'])('a %s singleton with a timer', kind => {
       }),
   )
 
-  test('stops in a process that was taken for dead', () =>
+  test('stops in a process that the others have declared dead', () =>
     withProcesses(async processes => {
       const first = await start(processes, 'a')
       await processes.sleep(1_000)

@@ -217,7 +217,7 @@ test('all entries share one copy of every module', async () => {
   expect((await node(['shared.js'], { cwd: project })).stdout).toBe('true ActorFault\n')
 })
 
-test('the client is for pages too: it loads nothing of Node.js, and what gateways serve has less than 9.25 KiB', () => {
+test('the HTTP client works in browsers: it loads nothing of Node.js, and the bundle that gateways serve is under 9.25 KiB', () => {
   const dist = join(installed('@troupe/actors'), 'dist')
   const loaded = new Set(['client.js'])
   for (const file of loaded) {

@@ -184,7 +184,7 @@ test.for(Object.keys(DISTURBANCES))('a job of started completes once, whenever i
     }, ms)
 })
 
-test('a job of a persistent actor completes once in a leave, without a warning', () =>
+test("a persistent actor's job goroutine completes once when its node leaves, without a warning", () =>
   staged(async ({ a, cluster }) => {
     onStarted = ctx => ctx.go(call(invoice, 3_000), JOB)
     const group = await a.spawn(sharded(persistent(plain), { shards: 6 }))
@@ -241,7 +241,7 @@ const STARTERS: Record<string, Body> = {
     await child.stop()
   },
 }
-test.for(Object.keys(STARTERS))('a leave lets a job complete once, with %s', which =>
+test.for(Object.keys(STARTERS))('a job goroutine completes exactly once when its node leaves, with %s', which =>
   staged(async ({ a, cluster, spawn }) => {
     await spawn(ctx => ctx.go(call(STARTERS[which]!), JOB), plain)
     await cluster.leave('b', { deadline: 6_000 })
@@ -489,7 +489,7 @@ test('a persistent turn that is rolled back stops the goroutine that it has star
     expect([running, reports.splice(0)]).toEqual([1, ['resume: Error: bug']])
   }))
 
-test.for([0, 1])('upgrades give a service new code without losing a job, on thread %i', on =>
+test.for([0, 1])('upgrades give a service goroutine new code without losing a job, on thread %i', on =>
   staged(async ({ a }) => {
     const urlOf = (version: number): URL => new URL(`./versions.ts?copy=named${on}&version=${version}`, import.meta.url)
     const { waitingWorker } = (await import(urlOf(1).href)) as typeof Versions

@@ -112,7 +112,7 @@ test("a workflow's clean-up runs in full after a code fix, while a child workflo
     expect(done.filter(what => !what.includes('lock'))).toEqual(['book', 'pay', 'undo pay', 'undo book'])
   }))
 
-test('a bug in the clean-up does not stop a cancelled run that is already being undone', () =>
+test("a bug in a workflow's clean-up does not stop a cancelled run whose steps are already being undone", () =>
   inWorld(async world => {
     const code = (error: Error) => (ctx: Ctx) =>
       bookAndPay(ctx, world).then(() => ctx.sleep(DAY).catch(() => Promise.reject(error)))

@@ -67,7 +67,7 @@ test('a door refuses a wrong input, signal or value, and shows no results of ste
   expect(await ask.signal('note', 'a note')).toBe(true)
 })
 
-test('a door accepts only the signals that it names', async () => {
+test('a door on a workflow accepts only the signals that it lists', async () => {
   const { ask } = client(
     gateway(system, { mine: door(refunds, { calls: ['start', 'signal'], signals: ['note'], allow: anyone }) }),
   ).mine.at('own')

@@ -94,7 +94,7 @@ test('in an ask cycle, the ask with the shortest deadline fails, and its error n
     }
   }))
 
-test('no ask expires where each of five handlers asks all others', () =>
+test('when five handlers all ask each other, the deadlocks are broken before any ask expires', () =>
   eachPlacement(5, async ring => {
     const askAll: Step = (_, peers) => Promise.all(peers.map(one => outcome(one.ask.ping())))
     expect(new Set((await inRing(ring, () => askAll)).flat())).toEqual(new Set(['pong', 'ask-cycle']))

@@ -11,7 +11,7 @@ test.each([
   [0, ['0 of 1 on 0']],
   [3, ['0 of 3 on 1', '1 of 3 on 2', '2 of 3 on 3']],
 ])(
-  'with %i threads, each goroutine of a group on all threads has its index, the count and a thread of its own',
+  'with %i threads, goAll gives each goroutine its index, the total count and a thread of its own',
   (threads, expected) =>
     simulate(
       1,
@@ -28,7 +28,7 @@ test.each([
   [true, ['0 of 2 on 1', '1 of 2 on 2']],
   [false, ['0 of 1 on 2']],
 ])(
-  'a group with a goroutine on each thread includes a lost thread only if it is replaced: %s',
+  'goAll with one goroutine on each thread includes a lost thread only if it is replaced: %s',
   (replaceThreads, expected) =>
     simulate(
       1,
@@ -42,7 +42,7 @@ test.each([
     ),
 )
 
-test('a group with a goroutine on each thread includes the threads that start on demand', async () => {
+test('goAll with one goroutine on each thread includes the threads that start on demand', async () => {
   await using system = await createSystem()
   const shares = await onEach(system)
   expect(shares).toEqual(shares.map((_, index) => `${index} of ${shares.length} on ${index + 1}`))

@@ -85,7 +85,7 @@ describe.each(STRATEGIES)('%s', strategy => {
   )
 
   test.each(['stop', 'escalate', 'overrun'])(
-    'the waiting messages of a member survive a fault that ends it: %s',
+    'the messages queued for a pool member are still handled after a fault ends that member: %s',
     LIMITS,
     how =>
       search(async sim => {
@@ -190,7 +190,7 @@ test.each(['stop', 'drain', 'move'])('a pool can %s while calls wait for a repla
   ),
 )
 
-test('one burst of inputs that each stop a member does not stop the pool', LIMITS, () =>
+test('a burst of messages that each make a pool member fail does not stop the whole pool', LIMITS, () =>
   search(async sim => {
     const ref = await open(sim, { size: 2 })
     for (const _ of range(30)) ref.tell.fail('stop')

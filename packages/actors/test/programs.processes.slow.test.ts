@@ -123,7 +123,7 @@ describe('what goes wrong', () => {
     expect(code).toBe(0)
   })
 
-  test('right after turns on the main thread, only the program’s own rejection ends the process', async () => {
+  test("right after an actor's turn on the main thread, only an unhandled rejection of the program itself ends the process", async () => {
     const { code, stdout, stderr } = await program('rejections', 'after a turn', 1)
     expect([stdout, code]).toEqual(['fine\n', 1])
     expect(stderr).toMatch(/from a handler[^]*of the program itself/)

@@ -17,7 +17,7 @@ test('exceptions in callbacks are emitted as events, a flood of them only as a c
   expect([await ref.ask.add(), on.events.fault, on.events.threadLost]).toEqual([2, [], []])
 })
 
-test('an exception in Troupe’s own work ends the thread', async () => {
+test('an uncaught exception in Troupe’s own code, unlike one in the user’s, ends the worker thread', async () => {
   const on = await stage({ threads: 1 })
   ;(await on.system.spawn(villain, undefined, { on: thread(1) })).tell.breakTimers()
   expect(String((await on.until('threadLost')).error)).toContain('JSON')

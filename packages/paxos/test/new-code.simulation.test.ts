@@ -283,7 +283,7 @@ describe.each([1, 3])('with %i replicas', replicas => {
     }
   })
 
-  test('getters and the options of refs survive a restart', () => {
+  test('a replicated state keeps its getters and the options of its refs across a restart', () => {
     const state = () => ({
       amounts: [] as number[],
       self: undefined as { limits?: { deadline: number } } | undefined,

@@ -39,21 +39,23 @@ test('status queries that expire on a stalled node are no dead letters', () =>
     expect(letters).toEqual([])
   }))
 
-test.each([16, 17])('a lost replica is replaced although most status queries take over a second (seed %i)', seed =>
-  simulateNodes(
-    seed,
-    async cluster => {
-      const a = cluster.system('a')
-      const options = { durable: false, nodes: ['c', 'b', 'a'], electionTimeout: 2_000 }
-      const ref = await a.spawn(replicated(account, options), 5)
-      const { voters } = await replicas(ref).inspect()
-      cluster.system('c').on('threadLost', () => {})
-      cluster.system('c').loseThread(1)
-      await a.sleep(60_000)
-      const report = await replicas(ref).inspect()
-      expect(report.replicas.map(({ member }) => member).toSorted()).toEqual(report.voters.toSorted())
-      expect(report.voters.filter(voter => !voters.includes(voter))).toHaveLength(1)
-    },
-    { latency: 400 },
-  ),
+test.each([16, 17])(
+  'a lost replica is replaced although most status queries to its group take over a second (seed %i)',
+  seed =>
+    simulateNodes(
+      seed,
+      async cluster => {
+        const a = cluster.system('a')
+        const options = { durable: false, nodes: ['c', 'b', 'a'], electionTimeout: 2_000 }
+        const ref = await a.spawn(replicated(account, options), 5)
+        const { voters } = await replicas(ref).inspect()
+        cluster.system('c').on('threadLost', () => {})
+        cluster.system('c').loseThread(1)
+        await a.sleep(60_000)
+        const report = await replicas(ref).inspect()
+        expect(report.replicas.map(({ member }) => member).toSorted()).toEqual(report.voters.toSorted())
+        expect(report.voters.filter(voter => !voters.includes(voter))).toHaveLength(1)
+      },
+      { latency: 400 },
+    ),
 )

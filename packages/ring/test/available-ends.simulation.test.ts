@@ -34,23 +34,25 @@ async function withBacklog(cluster: SimulatedNodes, tells: number, ms: number, k
 }
 const simulated = { nodes: 3, threads: 1, steps: 3_000_000 }
 
-test.for([1, 2])('the stop of a key follows the earlier tells, on the node that serves it (seed %i)', seed =>
-  simulateNodes(
-    seed,
-    async cluster => {
-      const [group] = await withBacklog(cluster, 20, 100)
-      const atStop = await Promise.all(
-        KEYS.map(key =>
-          group!
-            .at(key)
-            .stop()
-            .then(() => [...done[key]!]),
-        ),
-      )
-      expect(atStop).toEqual(KEYS.map(() => [...upTo(20), 'stopped']))
-    },
-    simulated,
-  ),
+test.for([1, 2])(
+  'stopping an available key takes effect after the earlier tells, on the node that serves the key (seed %i)',
+  seed =>
+    simulateNodes(
+      seed,
+      async cluster => {
+        const [group] = await withBacklog(cluster, 20, 100)
+        const atStop = await Promise.all(
+          KEYS.map(key =>
+            group!
+              .at(key)
+              .stop()
+              .then(() => [...done[key]!]),
+          ),
+        )
+        expect(atStop).toEqual(KEYS.map(() => [...upTo(20), 'stopped']))
+      },
+      simulated,
+    ),
 )
 test('the stop of an available key waits for its backlog on the node that served it before a join', () =>
   simulateNodes(
@@ -72,7 +74,7 @@ test('the stop of an available key waits for its backlog on the node that served
     },
     simulated,
   ))
-test('a second stop of an available key comes after all earlier tells, even more than the host holds for a stopping key', () =>
+test("a second stop of an available key takes effect after all earlier tells, even more than fit its host's buffer", () =>
   simulateNodes(
     4,
     async cluster => {

@@ -19,15 +19,17 @@ export const wanderer = behavior(import.meta, {
   },
 })
 
-test.each([1_000, 60_000])('a key with %i ms of piped work moves, reports no failure, and gets the result', ms =>
-  simulate(1, async sim => {
-    const failures: unknown[] = []
-    sim.on('moveFailed', failure => failures.push(failure))
-    const key = (await sim.spawn(sharded(wanderer))).at('first')
-    expect(await key.ask.read()).not.toEqual([0, false])
-    work = sim.sleep(ms)
-    await key.ask.go()
-    await sim.sleep(ms + 5_000)
-    expect([failures, await key.ask.read()]).toEqual([[], [0, true]])
-  }),
+test.each([1_000, 60_000])(
+  "a sharded key with %i ms of pending ctx.pipe work can move, reports no failure, and gets the pipe's result",
+  ms =>
+    simulate(1, async sim => {
+      const failures: unknown[] = []
+      sim.on('moveFailed', failure => failures.push(failure))
+      const key = (await sim.spawn(sharded(wanderer))).at('first')
+      expect(await key.ask.read()).not.toEqual([0, false])
+      work = sim.sleep(ms)
+      await key.ask.go()
+      await sim.sleep(ms + 5_000)
+      expect([failures, await key.ask.read()]).toEqual([[], [0, true]])
+    }),
 )

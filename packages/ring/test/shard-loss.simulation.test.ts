@@ -93,11 +93,12 @@ async function crashAtRandom(cluster: SimulatedNodes): Promise<void> {
     expect(events, `the join after: ${fault}`).toEqual([])
   }
 }
-test.each(SEEDS)('each shard that has lost its keys is reported once, without any call to them, with seed %i', seed =>
-  simulateNodes(seed, crashAtRandom, { threads: 2 }),
+test.each(SEEDS)(
+  'shardLost is emitted once for each shard that has lost its keys, even if nobody calls them, with seed %i',
+  seed => simulateNodes(seed, crashAtRandom, { threads: 2 }),
 )
 
-test("the loss of the coordinator's node is reported on a node that hosts no shard and adds its listener late", () =>
+test("when the shard coordinator's node is lost, shardLost reaches a node that hosts no shard and adds its listener late", () =>
   simulateNodes(1, async cluster => {
     await open(cluster.system('a'))
     const b = cluster.system('b')
@@ -111,7 +112,7 @@ test("the loss of the coordinator's node is reported on a node that hosts no sha
     expect([lost.length > 0, events.toSorted(ascending)]).toEqual([true, lost])
   }))
 
-test('a lost thread is reported without a cluster, through a wrapper, but not for persistent keys or checkpoints', () =>
+test('shardLost is emitted for a lost thread without a cluster, also through a wrapper, but not for persistent or checkpointed keys', () =>
   simulate(
     1,
     async sim => {
@@ -128,7 +129,7 @@ test('a lost thread is reported without a cluster, through a wrapper, but not fo
     { threads: 1 },
   ))
 
-test('a shard with checkpoints still reports the loss of a node if it then loses its thread', () =>
+test('a shard with checkpoints still emits shardLost for a lost node if its own thread is then lost too', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -100,6 +100,6 @@ test.each([
   ['d47200', 'extension'],
   ['819000', 'key'],
   ['0000', 'extra bytes'],
-])('the bytes %s are refused: %s', (hex, why) => {
+])('decoding the invalid msgpack bytes %s fails: %s', (hex, why) => {
   expect(() => fromMsgpack(Buffer.from(hex, 'hex'))).toThrow(why)
 })

@@ -33,7 +33,7 @@ for (const ground of [inSimulations, acrossNodes]) {
   })
 }
 
-test('tries between the receives from another node do not throw, nor those after the last value', () =>
+test('tryReceive on a channel of another node does not throw between blocking receives, or after the last value', () =>
   simulateNodes(
     1,
     async cluster => {

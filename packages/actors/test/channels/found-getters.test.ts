@@ -15,7 +15,7 @@ const witness = behavior(import.meta, {
 })
 
 describe('a getter in the value', () => {
-  test('that sends as well leaves no earlier channel end pinned if the value is then refused', () =>
+  test('that itself sends a message leaks no channel end if the value then cannot be sent', () =>
     atHomes(async cores => {
       const channel = cores.give(cores.channel<object>(0, { capacity: 4 }), 1)
       await cores.until(() => channel.trySend({}))

@@ -172,7 +172,7 @@ test.each<[object, RegExp]>([
   [{ limits: { body: '1mb' } }, /body .* a number/],
   [{ limits: { rate: Number.NaN } }, /rate is NaN/],
   [{ limits: { feeds: 100 } }, /feeds is 100; it must be two numbers/],
-])('gateway refuses the options %j', (options, message) => {
+])('gateway() throws for the invalid options %j', (options, message) => {
   expect(() => gateway(the().system, {}, options)).toThrow(message)
 })
 

@@ -229,7 +229,7 @@ describe.each(frameworks)('%s', (_, base, mount) => {
       expect(reached(await send(port, target, { ...JSON_TYPE, 'troupe-carrier': 'a' }, feeds)), target).toBeUndefined()
   })
 
-  test('a page keeps its open feeds when middleware refuses another feed', async () => {
+  test('a browser client keeps its open feeds when middleware refuses another of its feeds', async () => {
     const page = client<Api>(`http://127.0.0.1:${await start()}/api`, { problem: () => {} })
     const keys = Array.from({ length: 30 }, (_unused, n) => `ä/${n}@`)
     const seen = new Set<string>()
@@ -250,7 +250,7 @@ test("the client's calls pass the middleware once, whatever their keys", async (
   expect(count).toBe(keys.length)
 })
 
-test('a key with doubled slashes is reached, and guarded, in a server that redirects them as Next.js does', async () => {
+test('an actor key with double slashes is reached, and checked by middleware, on a server that redirects such paths as Next.js does', async () => {
   const { api } = await createApi({ base: '/api' })
   const server = createServer((request, response) => {
     if (request.url!.includes('//')) response.writeHead(308).end()
@@ -389,7 +389,7 @@ describe('the request that the gateway replays through the middleware to check a
     expect(answers).toEqual(['key x', 'key x'])
   })
 
-  test('is not kept for a feed that admission refuses, and only a few are kept for calls with long keys', async () => {
+  test('is not cached for a feed that the gateway refuses, and only a few are cached for calls with long keys', async () => {
     setFlagsFromString('--expose-gc')
     const { api } = await createApi({ base: '/api', identify: () => new Response(null, { status: 401 }) })
     const copies: WeakRef<IncomingMessage>[] = []

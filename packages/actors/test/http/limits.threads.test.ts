@@ -56,7 +56,7 @@ describe.each(['local', 'http', 'websocket'])('over %s', transport => {
     { limits: UNLIMITED, feedLifetime: Infinity },
     { limits: { body: 2 ** 32 + 5, rate: Number.MAX_VALUE }, feedLifetime: 2 ** 32 },
     { limits: { body: 10.5, keys: 1, actors: 1, feeds: [2, 2], streams: [1, 1], waiting: 1 } },
-  ])('calls, files, streams and feeds work with %o', async options => {
+  ])('HTTP calls, uploads, streams and feeds work with the gateway limits %o', async options => {
     const lobby = await open(options)
     expect(await lobby.ask.say('early')).toBe(5)
     expect(await new Promise(done => lobby.on('said', done, { past: Infinity }))).toBe('early')
@@ -74,7 +74,7 @@ describe.each(['local', 'http', 'websocket'])('over %s', transport => {
     if (transport !== 'local') await expect(lobby.ask.say('b')).rejects.toMatchObject({ status: 429, retryAfter: 100 })
   })
 
-  test('a page may have over 1,000 feeds if the limit allows them', async () => {
+  test("a client may open over 1,000 feeds if the gateway's limit allows them", async () => {
     const lobby = await open({ limits: UNLIMITED })
     const unsignalled = lobby.with({ signal: undefined as never })
     const answers = Array.from(

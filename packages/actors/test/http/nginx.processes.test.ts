@@ -127,7 +127,9 @@ test('any key reaches its own actor through an nginx that normalizes paths', asy
   }
 })
 
-test('the key in a query passes the middleware of its path, and an ambiguous key is refused', async ({ skip }) => {
+test('an actor key in the query is checked by the middleware of its canonical path, and an ambiguous key is refused', async ({
+  skip,
+}) => {
   skip(!hasNginx, 'nginx is not installed: apt-get install nginx-light')
   const url = `${await startNginx((await serveNotes()).upstream, normalizing)}/api/notes`
   const statusOf = async (path: string): Promise<number> =>
@@ -145,7 +147,9 @@ test('the key in a query passes the middleware of its path, and an ambiguous key
   expect(await Promise.all(old.map(statusOf))).toEqual([200, 200, 200, 200, 400])
 })
 
-test('a feed reports that a second nginx buffers it, and a merely slow feed does not', async ({ skip }) => {
+test('a feed behind a second nginx that buffers it reports that problem, and a merely slow feed does not', async ({
+  skip,
+}) => {
   skip(!hasNginx, 'nginx is not installed: apt-get install nginx-light')
   const { api: _api, upstream } = await serveNotes()
   const inner = await startNginx(upstream)

@@ -74,7 +74,7 @@ test.each([
   },
 )
 
-test('the first thread waits for its call, however long the start of the system takes', async () => {
+test('the worker thread that starts early stays available for the first call, however long the system takes to start', async () => {
   const before = `process.getBuiltinModule('node:module').registerHooks({
     load(url, context, next) {
       if (url.endsWith('open-system.js')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100)
@@ -94,7 +94,7 @@ test.each([
     }
     Object.defineProperty(MessagePort.prototype, 'postMessage', { get: () => copying(post), set: to => (post = to) })`,
   ],
-])('the early thread is not used if the runtime %s', async (_, before) => {
+])('the worker thread that starts early is not used if the runtime %s', async (_, before) => {
   const body = `setEnvironmentData('key', { value: 'new' })\n${CALL}`
   expect(await outputOf('actor', body, { before })).toBe('2,new,,,undefined')
 })
@@ -104,7 +104,7 @@ test.each<[string, keyof typeof DEFINITIONS, Program, string]>([
   ['with threads: 0', 'run', { options: 'threads: 0' }, '0'],
   ['with a preload', 'actor', { flags: ['-r', './preload.cjs'] }, 'preload 0'],
   ['that listens for workers', 'actor', { before: `process.on('worker', () => {})` }, '0'],
-])('no thread starts early for a program %s', async (_, defined, program, expected) => {
+])('no worker thread is started ahead of need for a program %s', async (_, defined, program, expected) => {
   expect(await outputOf(defined, `${PRINT_STARTED}\nawait system.close()`, program)).toBe(expected)
 })
 

@@ -26,7 +26,7 @@ function run(seed: number, program: (cluster: SimulatedNodes) => Promise<string>
   )
 }
 
-test.each(SEEDS)('an actor returns to another thread of a node whose main thread is blocked: seed %i', seed =>
+test.each(SEEDS)('an actor can move back to a worker thread of a node whose main thread is blocked: seed %i', seed =>
   run(seed, async cluster => {
     const b = cluster.system('b')
     const [from, to] = seed % 2 === 0 ? [1, 2] : [2, 1]

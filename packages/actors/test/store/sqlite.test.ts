@@ -96,7 +96,7 @@ describe('its file', () => {
     expect((await openFile()).get('pragma synchronous')).toEqual({ synchronous: 2 })
   })
 
-  test('needs no temporary folder', async () => {
+  test('a SQLite store works without a temporary folder', async () => {
     expect((await openFile()).get('pragma temp_store')).toEqual({ temp_store: 2 })
   })
 
@@ -230,7 +230,7 @@ describe.skipIf(process.platform === 'win32')('while a SQLite store is open', ()
     [' has been overwritten', path => copyFileSync(`${path}.copy`, path)],
     [' has been overwritten', path => truncateSync(path)],
     ['-wal has been overwritten', path => truncateSync(`${path}-wal`)],
-  ])('nothing is confirmed or read once store%s (%#)', async (what, change) => {
+  ])('no write is confirmed and no read succeeds once the file store%s (%#)', async (what, change) => {
     const [store, commit] = await usedStore()
     change(store.info.location)
     await expect(commit()).rejects.toThrow(`.sqlite${what}`)
@@ -258,7 +258,7 @@ describe.skipIf(process.platform === 'win32')('while a SQLite store is open', ()
   })
 })
 
-test('with a release of SQLite whose checkpoints race with writers, the store runs them itself', async () => {
+test('if SQLite has the bug in which checkpoints race with writers, the store runs checkpoints itself', async () => {
   const versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, sqlite: '3.47.2' })
   const file = await openFile().finally(() => versions.mockRestore())
   const writer = new Writer(new SqliteStore(file))

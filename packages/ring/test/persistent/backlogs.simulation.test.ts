@@ -20,7 +20,7 @@ test.each([
   ['returns', flood, () => {}],
   ['throws', remindAll, fail],
   ['rejects', remindAll, async () => fail()],
-])('500 messages whose handler %s share their commits', (_, send, end) => {
+])('500 queued messages to a persistent actor whose handler %s are committed in shared batches', (_, send, end) => {
   const tried = new Set<number>()
   return run(script({ send, work: (_ctx, n: number) => (tried.add(n), end()) }), async ({ sim, a }) => {
     sim.store.delay = 20

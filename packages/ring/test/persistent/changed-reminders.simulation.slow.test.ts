@@ -168,7 +168,7 @@ describe('when the started hook sets an existing reminder again', () => {
       expect(await key.billsUntil('01-12 00')).toBe('01-11 12')
     }))
 
-  test('a reminder with `in` is not postponed by an activation, and not set anew by the activation that it causes', () =>
+  test('a reminder with `in` keeps its due time when the key wakes, and is not set again when it wakes the key itself', () =>
     Subscription.test(async key => {
       await key.wakeWith({ in: DAY })
       await key.billsUntil('01-10 12')

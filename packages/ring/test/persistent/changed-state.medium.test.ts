@@ -235,16 +235,19 @@ describe('schema', () => {
     [true, false],
     [false, true],
     [true, true],
-  ])('fails a turn whose state violates it; wrapped: %s, asynchronous: %s', ([isWrapped, isAsync]) => {
-    const orders = isAsync ? z.number().refine(async count => Number.isInteger(count)) : z.int()
-    const bare = release({ orders: 0 }, { schema: z.object({ orders }) })
-    const code = isWrapped ? (counted(bare) as never) : bare
-    return stored(code, { orders: 1 }, async service => {
-      const ann = service.group.at('ann').ask
-      await expect(ann.put({ orders: 0.5 })).rejects.toThrow(/does not fit its schema \(state\.orders: /)
-      expect([await ann.get(), await service.stateUnder(code)]).toEqual([{ orders: 1 }, { orders: 1 }])
-    })
-  })
+  ])(
+    'a turn fails if it leaves a state that violates the schema; wrapped: %s, asynchronous: %s',
+    ([isWrapped, isAsync]) => {
+      const orders = isAsync ? z.number().refine(async count => Number.isInteger(count)) : z.int()
+      const bare = release({ orders: 0 }, { schema: z.object({ orders }) })
+      const code = isWrapped ? (counted(bare) as never) : bare
+      return stored(code, { orders: 1 }, async service => {
+        const ann = service.group.at('ann').ask
+        await expect(ann.put({ orders: 0.5 })).rejects.toThrow(/does not fit its schema \(state\.orders: /)
+        expect([await ann.get(), await service.stateUnder(code)]).toEqual([{ orders: 1 }, { orders: 1 }])
+      })
+    },
+  )
 
   test('must be a Standard Schema', () => {
     expect(() => release({}, { schema: {} })).toThrow(/schema: .* is not a schema/)

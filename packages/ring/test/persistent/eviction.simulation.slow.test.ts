@@ -194,7 +194,7 @@ describe('while the store is slow, and the heap has little room for parked messa
   }
   const load = 'x'.repeat(50_000)
 
-  test('many tells without arguments wait', async () => {
+  test('a flood of tells without arguments is queued, and none is lost', async () => {
     const send = (group: Group): void => {
       for (let n = 0; n < 6_000; n++) group.at(MANY[n % MANY.length]!).tell.take()
     }
@@ -228,7 +228,7 @@ test('a close with drain: false reports the tells that are still held for waking
   )
 })
 
-test('a group in memory refuses asks to new keys while the heap is full, and keeps their tells', () =>
+test('while the heap is full, a sharded group without persistence refuses asks to new keys, and keeps their tells', () =>
   simulate(
     1,
     async sim => {

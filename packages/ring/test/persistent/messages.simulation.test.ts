@@ -51,7 +51,7 @@ describe('stored tells', () => {
       },
     ))
 
-  test('one that faults is tried after 1, 2 and 4 s, while later ones wait; one that is refused is done', async () => {
+  test('a tell whose handler throws is retried after 1, 2 and 4 s while later ones wait, and a refused tell is not retried', async () => {
     const tries: number[] = []
     let refusals = 0
     const b = script({

@@ -377,7 +377,7 @@ describe('after a deployment', () => {
       expect(shop.logs).toEqual([expect.stringContaining('indexing about 2003'), expect.stringContaining('indexing')])
     }))
 
-  test('a query waits for all keys, but only until its deadline or the close', () =>
+  test("a query waits until all keys are indexed, but only until its deadline or the system's close", () =>
     shopWith(undefined, async shop => {
       await shop.import(2_000)
       shop.sim.store.delay = 20

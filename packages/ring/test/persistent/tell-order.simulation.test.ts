@@ -29,7 +29,7 @@ async function takenFrom({ group }: World, sender: string): Promise<number[]> {
 }
 const failing = async (sim: Simulation) => (await storeOf(sim).messages({ failing: true, limit: 1_000 })).items
 
-test('a backlog of several pages waits behind a failing tell, across sleeps and a crash, and other senders pass it', () =>
+test("many pages of stored tells wait behind their sender's failing tell, across passivation and a crash, while other senders' tells run", () =>
   run(behavior, async first => {
     fails = (sender, n) => sender === 'a' && n === 1
     await send(first, 'a', range(350))

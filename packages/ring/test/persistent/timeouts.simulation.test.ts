@@ -33,7 +33,7 @@ const options = { hang: limited, setAndHang: limited, hangInRead: { ...limited, 
 const key = script(handlers, { options })
 
 describe.each(['hang', 'hangInRead'])("after a persistent actor's timeout of %s", hang => {
-  test('the timers of earlier calls run once without a further call, and their refs send', () =>
+  test('timers that earlier calls have set still fire once, without a new call, and can send through their refs', () =>
     run(key, async ({ sim, a }) => {
       const witness = await sim.spawn(witnessOf(heard))
       for (const ms of [500, 1_500, 100_000]) await a.ask.after(ms, 'report', witness, ms)
@@ -65,7 +65,7 @@ describe.each(['hang', 'hangInRead'])("after a persistent actor's timeout of %s"
       expect((await a.ask.state()).log).toEqual(upTo(600))
     }))
 
-  test('a stop() that is under way handles the rest of the mailbox, ahead of later messages', () =>
+  test('a pending stop() first handles the rest of the mailbox, ahead of later messages', () =>
     run(key, async ({ sim, a }) => {
       await a.ask.after(10_000, 'note', 'ends with the stop')
       for (const n of upTo(10)) {
@@ -121,7 +121,7 @@ test('after a timeout, the started hook duplicates neither its own timer nor one
   })
 })
 
-test('an interval whose turns always time out does not keep messages from the key', () =>
+test('a persistent key still handles messages although each turn of its interval timer times out', () =>
   run(key, async ({ sim, a }) => {
     await a.ask.every(50, 'hang')
     await sim.sleep(2_500)

@@ -269,7 +269,7 @@ describe('rows', () => {
     { options: { list: { readonly: true }, write: { readonly: true } } },
   )
 
-  test('a turn that changes a row without calling set fails', () =>
+  test('a persistent turn fails if it mutates a row that it has read without calling set', () =>
     run(
       script({
         put: ctx => rows(ctx, 'seats').set(1, { owners: [] }),

@@ -201,7 +201,7 @@ describe('what stays behind', () => {
     expect(reads).toBe(1)
   })
 
-  test('holes arrive as undefined, and an object without a prototype has none', () => {
+  test('in a copied value, array holes become undefined, and an object without a prototype stays without one', () => {
     expect(Object.keys(copy(Object.assign(new Array<number>(3), { 0: 1, 2: 3 })))).toEqual(['0', '1', '2'])
     expect(Object.getPrototypeOf(copy(Object.create(null)))).toBe(null)
   })

@@ -25,18 +25,21 @@ const valuesOf = (n: number): unknown[] => [
   ...[50, 400_000, 1_100_000].flatMap(size => [[String(n).repeat(size)], [new Uint8Array(size).fill(n)]]),
 ]
 
-test.for(Object.entries(OWNED))('the result of %s stays valid while other values are encoded', ([, encode]) => {
-  const codec = create(Codec)
-  const results = valuesOf(1).map(value => encode(codec, value))
-  for (const value of valuesOf(2)) encode(codec, value)
-  // `toEqual` takes seconds for large byte arrays.
-  expect(
-    isDeepStrictEqual(
-      results.map(packed => decode(codec, packed)),
-      valuesOf(1),
-    ),
-  ).toBe(true)
-})
+test.for(Object.entries(OWNED))(
+  "the bytes that the codec's %s returns stay valid while other values are encoded",
+  ([, encode]) => {
+    const codec = create(Codec)
+    const results = valuesOf(1).map(value => encode(codec, value))
+    for (const value of valuesOf(2)) encode(codec, value)
+    // `toEqual` takes seconds for large byte arrays.
+    expect(
+      isDeepStrictEqual(
+        results.map(packed => decode(codec, packed)),
+        valuesOf(1),
+      ),
+    ).toBe(true)
+  },
+)
 
 const BORROWED: Record<string, (codec: Codec) => Packed> = {
   borrow: codec => codec.borrow([1]),
@@ -47,7 +50,7 @@ const BORROWED: Record<string, (codec: Codec) => Packed> = {
 }
 
 describe.for(Object.entries(BORROWED))('with the checked codec, the result of %s', ([, borrow]) => {
-  test('fails once any codec of the thread has encoded another value', () => {
+  test('can no longer be read once any codec of the thread has encoded another value', () => {
     const codec = create(CheckedCodec)
     const borrowed = borrow(codec)
     const view = { bytes: borrowed.bytes, start: borrowed.start, end: borrowed.end }

@@ -83,7 +83,7 @@ test.each<[string, unknown, unknown]>([
 })
 
 test.for([[], [''], ['length'], ['__proto__', 'a'], ['\ufeffa'], ['\0', 'length'], ['b', '1']].map(keys => ({ keys })))(
-  'an object with the keys $keys keeps its prototype or the lack of one, unless it is stored',
+  'encoding an object with the keys $keys preserves whether it has a prototype, except for storage',
   ({ keys }) => {
     const ordinary = Object.fromEntries(keys.map(key => [key, [key]]))
     const bare: object = Object.setPrototypeOf({ ...ordinary }, null)

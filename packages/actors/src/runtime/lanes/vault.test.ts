@@ -5,7 +5,7 @@ const WRITER = 3
 const actor = (serial: number) => ({ home: 1, birth: 1, serial, protocol: { number: 1 } })
 
 test.each(['birth', 'state'] as const)(
-  'the vault refuses a %s record of 1 to 4 GiB, and keeps its earlier records',
+  'the checkpoint memory refuses a %s record of 1 to 4 GiB, and keeps its earlier records',
   kind => {
     const memory = reserveVault(2 ** 20)
     const writer = new VaultWriter(memory, WRITER)

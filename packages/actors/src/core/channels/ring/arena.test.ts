@@ -13,7 +13,7 @@ function createArenas(): Arena[] {
   return Array.from({ length: THREADS }, (_, thread) => create(thread))
 }
 
-test('blocks of any size lie inside the arena, and never overlap each other or its tables', () => {
+test('blocks of any size lie inside the shared-memory arena, and never overlap each other or its tables', () => {
   const size = fc
     .tuple(fc.oneof(fc.integer({ min: 1, max: 20 }), fc.integer({ min: 21, max: 34 })), fc.integer({ min: -1, max: 1 }))
     .map(([exponent, offset]) => 2 ** exponent + offset)
@@ -45,7 +45,7 @@ test('an arena can allocate half its size after it has refused larger blocks', (
   expect(arena.allocate(MEMORY_BYTES / 2)).toBeGreaterThan(0)
 })
 
-test('a ring with more cells than the arena holds is refused, and leaves other blocks as they were', () => {
+test('allocating a ring larger than the shared-memory arena fails, and leaves other allocations intact', () => {
   const arena = createArenas()[0]!
   const block = arena.allocate(64)
   arena.bytes[block] = 7
