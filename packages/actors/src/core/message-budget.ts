@@ -46,7 +46,7 @@ export class MessageBudget {
   readonly #thread: number
   #packedBytes = 0
   #publishedPackedBytes = 0
-  #publishedKib = 0
+  #publishedUsageKib = 0
   #heapLimitBytes = Infinity
   #publishStepBytes = MAX_UNPUBLISHED_USAGE.bytes
 
@@ -84,8 +84,8 @@ export class MessageBudget {
     this.#publishedPackedBytes = this.#packedBytes
     const at = THREAD_USAGE_OFFSET + this.#thread * THREAD_WORDS
     const kib = Math.floor((heap + this.#packedBytes) / KIB)
-    if (Atomics.compareExchange(words, at + USED_KIB, this.#publishedKib, kib) === THREAD_ENDED_SENTINEL) return
-    this.#publishedKib = kib
+    if (Atomics.compareExchange(words, at + USED_KIB, this.#publishedUsageKib, kib) === THREAD_ENDED_SENTINEL) return
+    this.#publishedUsageKib = kib
     Atomics.store(words, at + HEAP_PER_MILLE, (PER_MILLE * heap) / this.#heapLimitBytes)
     for (let seen = 0; seen <= this.#thread;)
       seen = Atomics.compareExchange(words, THREAD_COUNT_INDEX, seen, this.#thread + 1)
@@ -127,7 +127,7 @@ export class MessageBudget {
   publishBacklogMarkCount(count: number): void {
     Atomics.store(this.words, THREAD_USAGE_OFFSET + this.#thread * THREAD_WORDS + MARK_COUNT, count)
   }
-  pressureOf(id: number): number {
+  backlogLevelOf(id: number): number {
     const word = Atomics.load(this.words, backlogMarkIndexOf(id))
     const mark =
       (word & MARK_ACTOR_TAG_MASK) === 0 || ((word ^ id) & MARK_ACTOR_TAG_MASK) === 0 ? word & ~MARK_ACTOR_TAG_MASK : 0

@@ -5,7 +5,7 @@
 //   one its state.
 // - An event is tried again only on the state that it had met before, or if its handler is idempotent.
 import { inside } from '../api/wrapper.ts'
-import { shapeOf, restoreStateShape } from '../core/actors/state-shape.ts'
+import { findStateShape, restoreStateShape } from '../core/actors/state-shape.ts'
 import { type BehaviorValue, plainOf, stateOf } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { messageOf, NotSendable, relocated } from '../core/errors.ts'
@@ -17,7 +17,7 @@ import { unseal } from '../hosting/recording/recorded.ts'
 import { isOwnAnswer } from '../persistent/errors.ts'
 import type { EventFailureWire } from './feeder.ts'
 
-export class Attempt {
+export class EventHandlingAttempt {
   readonly #inner: BehaviorValue
   readonly #ctx: Context
   readonly #handler: string
@@ -75,7 +75,7 @@ export class Attempt {
     const copy = <T>(value: T): T => cell.core.copyFor(value, cell) as T
     const newState = (): unknown => stateOf(inner, copy, copy(cell.init), undefined)
     try {
-      const parts = [plainOf(inner, ctx.state), shapeOf(inner, ctx.state, newState)] as const
+      const parts = [plainOf(inner, ctx.state), findStateShape(inner, ctx.state, newState)] as const
       const [plain, shape] = cell.core.copyFor(parts, cell) as typeof parts
       return () => {
         if (

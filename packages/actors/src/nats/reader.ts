@@ -23,7 +23,7 @@ import { isPromise } from '../core/turns/turn.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import type { Sends } from '../hosting/host.ts'
 import { unseal } from '../hosting/recording/recorded.ts'
-import { Attempt } from './attempt.ts'
+import { EventHandlingAttempt } from './attempt.ts'
 import { eventsOf, FEED, jetstream } from './event-store.ts'
 import { type ReadProgressWire, READ, RETRY, type FeedRequestWire } from './feeder.ts'
 import type { StreamPosition } from './position.ts'
@@ -194,7 +194,7 @@ class ReadTurn {
         this.#advance()
         continue
       }
-      const attempt = new Attempt(this.#inner, this.#ctx, handlerFor(this.#inner, this.#handler))
+      const attempt = new EventHandlingAttempt(this.#inner, this.#ctx, handlerFor(this.#inner, this.#handler))
       const failed = (error: unknown): ReadProgressWire =>
         this.#progress({ failed: { number, event, ...attempt.takeBack(error) } })
       try {
@@ -265,7 +265,7 @@ function retry(
   const aside = readerStateOf(ctx).aside[handler] ?? []
   const at = aside.indexOf(number)
   if (at < 0) return undefined
-  const attempt = new Attempt(inner, ctx, handlerFor(inner, handler))
+  const attempt = new EventHandlingAttempt(inner, ctx, handlerFor(inner, handler))
   const failed = (error: unknown): string => attempt.takeBack(error).error
   const handled = (): void => void aside.splice(aside.indexOf(number), 1)
   if (event === undefined) return handled()

@@ -25,7 +25,7 @@ export interface StateShape {
 export type InitialStateFactory = () => unknown
 
 /** Lists what serializing a state would lose, such as getters, if anything. Throws NotSendable if unrestorable. */
-export function shapeOf(
+export function findStateShape(
   behavior: BehaviorValue,
   state: unknown,
   newState: InitialStateFactory,

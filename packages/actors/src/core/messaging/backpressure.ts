@@ -112,7 +112,10 @@ export class Backpressure {
     const id = backlogMarkIdOf(to, key)
     const waiting = Math.min(this.#queuedBytesByReceiver.get(id)?.bytes ?? 0, this.#bytesQueuedFor(to))
     if (waiting > limits.paced.bytes / 2) return HAS_BACKLOG
-    return Math.max(platform.budget.pressureOf(id), key === undefined ? NO_BACKLOG : this.#pressureOf(to, undefined))
+    return Math.max(
+      platform.budget.backlogLevelOf(id),
+      key === undefined ? NO_BACKLOG : this.#pressureOf(to, undefined),
+    )
   }
   /** The bytes that are queued on this thread for an actor, or for other actors on that actor's thread. */
   #bytesQueuedFor(to: Address): number {

@@ -38,7 +38,7 @@ export function hasTreeWorkToDrain(top: Cell): boolean {
 }
 
 /** Resolves when an actor and its descendants have handled their messages, and the messages that those cause. */
-export async function drainTree(top: Cell): Promise<void> {
+export async function drainActorTree(top: Cell): Promise<void> {
   let turns = await passOver(top, 'handled')
   let isLate = false
   const settle = async (): Promise<void> => {

@@ -13,7 +13,7 @@ import { type Cell, NO_STATE } from '../turns/cell.ts'
 import type { Asker } from '../actors/ask.ts'
 import type { Stopping } from '../behaviors/definition.ts'
 import { ActorStopped, type Ran, type TroupeError } from '../errors.ts'
-import { drainTree, hasTreeWorkToDrain } from './orderly-stop.ts'
+import { drainActorTree, hasTreeWorkToDrain } from './orderly-stop.ts'
 import {
   deferStopUntilRouterHolds,
   holdKeyMessagesAtRouter,
@@ -52,7 +52,7 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
     if (stop.drains || stop.isImmediate) return
     stop.drains = true
     holdKeyMessagesAtRouter(cell)
-    return void drainTree(cell).then(() => requestStop(cell, false))
+    return void drainActorTree(cell).then(() => requestStop(cell, false))
   }
   stop.isImmediate = true
   stop.isEarly = false

@@ -40,22 +40,22 @@ interface ProbeThread extends TurnThread {
 }
 
 /** For each actor that is due for deadlock detection: the time up to which its queued asks have sent probes. */
-const probedUntil = new WeakMap<Cell, number>()
+const asksProbedUntil = new WeakMap<Cell, number>()
 /** For each turn: the ids of the deadlock probes that have passed it. */
 const probeIdsByTurn = new WeakMap<Turn, Set<string>>()
 
 /** Schedules deadlock detection when an ask is queued behind a running turn, as every ask cycle is closed that way. */
 export function watchForAskCycle(cell: Cell): void {
-  if (!probedUntil.has(cell)) scheduleCycleSearch(cell, MIN_WAIT_BEFORE_PROBE_MS, -Infinity)
+  if (!asksProbedUntil.has(cell)) scheduleCycleSearch(cell, MIN_WAIT_BEFORE_PROBE_MS, -Infinity)
 }
 function scheduleCycleSearch(cell: Cell, ms: number, until: number): void {
-  if (!probedUntil.has(cell)) cell.core.later(ms, () => startCycleProbes(cell))
-  probedUntil.set(cell, until)
+  if (!asksProbedUntil.has(cell)) cell.core.later(ms, () => startCycleProbes(cell))
+  asksProbedUntil.set(cell, until)
 }
 function startCycleProbes(cell: Cell): void {
   const { core } = cell
-  const [since, until] = [probedUntil.get(cell)!, core.platform.now() - MIN_WAIT_BEFORE_PROBE_MS]
-  probedUntil.delete(cell)
+  const [since, until] = [asksProbedUntil.get(cell)!, core.platform.now() - MIN_WAIT_BEFORE_PROBE_MS]
+  asksProbedUntil.delete(cell)
   // A turn that has made no ask is in no ask cycle. If it closes one later, its own ask starts the probe.
   if (!openTurns(cell).some(turn => turn.hasAsked && isBlockingMailbox(turn))) return
   const asks = queuedAsks(cell)
@@ -90,7 +90,7 @@ export function advanceDeadlockProbes(core: TurnThread, steps: ProbeStep[]): voi
       probeIdsByTurn.set(turn, (probeIdsByTurn.get(turn) ?? new Set<string>()).add(id))
     if (isAwaited) forwardProbe(core, asker, [origin, id, victim, handlers], steps)
     for (const ask of queued)
-      forwardProbe(core, ask, [origin, id, firstToExpire(victim, toQueuedAsk(cell, ask)), handlers], steps)
+      forwardProbe(core, ask, [origin, id, askWithShorterDeadline(victim, toQueuedAsk(cell, ask)), handlers], steps)
   }
 }
 /** Passes a deadlock probe to the turn that has made `ask`. */
@@ -145,7 +145,7 @@ function toQueuedAsk({ core, address }: Cell, ask: Asker): QueuedAsk {
   const ms = Math.min(Math.round(ask.until - ask.startedAt), Number.MAX_SAFE_INTEGER)
   return [new ThreadNumber(core.platform.thread), refTo(address), waitingTurnIdOf(ask), ms]
 }
-function firstToExpire(one: QueuedAsk, other: QueuedAsk): QueuedAsk {
+function askWithShorterDeadline(one: QueuedAsk, other: QueuedAsk): QueuedAsk {
   const [[, , oneWaiter, oneMs], [, , otherWaiter, otherMs]] = [one, other]
   return oneMs < otherMs || (oneMs === otherMs && oneWaiter < otherWaiter) ? one : other
 }

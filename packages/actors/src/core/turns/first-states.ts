@@ -8,7 +8,7 @@
 import { KeyedRefs } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Cell } from './cell.ts'
-import { hasMethods, replaceItems, shallowCopy } from '../values/state-parts.ts'
+import { hasMethods, replaceValuesInPlace, shallowCopy } from '../values/state-parts.ts'
 
 /**
  * Each object of an initial state, with the first actor that got it. Simulated threads share this map, like the
@@ -50,7 +50,7 @@ function tryCopyPlainData(state: object): unknown {
   }
   const root = copyOf(state)
   // Iterating a Map also visits the entries added meanwhile, so this loop copies the whole state without recursion.
-  for (const copy of copies.values()) if (isData) replaceItems(copy, copyOf)
+  for (const copy of copies.values()) if (isData) replaceValuesInPlace(copy, copyOf)
   return isData ? root : undefined
 }
 
@@ -69,6 +69,6 @@ function copySharedParts(state: object, { address }: Cell): unknown {
     return owned.get(item)
   }
   const root = ownOf(state)
-  for (const part of owned.values()) replaceItems(part, ownOf)
+  for (const part of owned.values()) replaceValuesInPlace(part, ownOf)
   return root
 }

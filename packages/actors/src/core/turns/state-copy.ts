@@ -4,7 +4,7 @@
 import {
   type InitialStateFactory,
   ShapedState,
-  shapeOf,
+  findStateShape,
   type StateShape,
   restoreStateShape,
 } from '../actors/state-shape.ts'
@@ -18,7 +18,7 @@ import type { Cell } from './cell.ts'
 export function shapeOfState(cell: Cell): StateShape | undefined {
   const { behavior, protocol } = cell.loaded!
   if (typeof cell.state !== 'object' || traitsOf(protocol)?.internal === true) return undefined
-  return shapeOf(behavior, cell.state, initialStateFactoryOf(cell))
+  return findStateShape(behavior, cell.state, initialStateFactoryOf(cell))
 }
 
 /** Sets an actor's state from a copy that the same version of its behavior has made. The actor must have its init. */

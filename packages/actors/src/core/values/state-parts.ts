@@ -25,7 +25,7 @@ function copyOfArray(array: unknown[]): unknown[] | undefined {
 }
 
 /** Replaces each element or property value of a container by `replace(item)`. Accessors are passed as functions. */
-export function replaceItems(part: object, replace: (item: unknown) => unknown): void {
+export function replaceValuesInPlace(part: object, replace: (item: unknown) => unknown): void {
   if (Array.isArray(part)) {
     return part.forEach((item: unknown, at) => {
       const value = replace(item)

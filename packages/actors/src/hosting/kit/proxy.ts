@@ -19,7 +19,7 @@ import { type GroupSettings, type KeyedHostBehaviors, refuseCall, type RouterTab
 
 const RETRY_DELAY_MS = 50
 /** How long a proxy searches for a group that it has never reached. A lost coordinator is replaced within this time. */
-const LOOKUP_TIMEOUT_MS = 4_000
+const GROUP_LOOKUP_TIMEOUT_MS = 4_000
 
 interface ProxyState {
   readonly group: string
@@ -68,7 +68,7 @@ async function forwardToRouter(
 ): Promise<unknown> {
   const { state } = ctx
   const hasTable = (): boolean => state.table !== undefined
-  if (!hasTable() && !(await fetchRouterTable(ctx, parts, hasTable, LOOKUP_TIMEOUT_MS))) return turnAway(ctx)
+  if (!hasTable() && !(await fetchRouterTable(ctx, parts, hasTable, GROUP_LOOKUP_TIMEOUT_MS))) return turnAway(ctx)
   const { settings } = state.table!
   let index: number
   try {

@@ -53,7 +53,7 @@ export class SpillQueue {
 
   /** Moves a batch of the oldest overflow messages back to the router, unless it still has the previous batch. */
   returnBatchToRouter(maxCount: number, maxBytes: number): void {
-    if (this.#routerQueues.some(queue => this.#beginsWithReturnedMessage(queue))) return
+    if (this.#routerQueues.some(queue => this.#hasReturnedMessageAtFront(queue))) return
     const { messages } = this
     const keptBytes = messages.bytes - maxBytes
     const batch: SizedMessage[] = []
@@ -65,26 +65,28 @@ export class SpillQueue {
   /** Moves all overflow messages back to the router. They pass through the tails of its queues, and stay serialized. */
   returnAllToRouter(): void {
     const older: SizedMessage[] = []
-    for (const queue of this.#routerQueues) while (this.#beginsWithReturnedMessage(queue)) older.push(takeFrom(queue))
+    for (const queue of this.#routerQueues)
+      while (this.#hasReturnedMessageAtFront(queue)) older.push(takeSizedMessage(queue))
     const newer = this.#routerQueues.map(queue => ({ queue, count: queue.count }))
     while (this.messages.count > 0) {
       const message = this.#shift()
-      pushTo(this.#queueFor(message.head), message)
+      pushSizedMessage(this.#queueFor(message.head), message)
     }
-    for (const { queue, count } of newer) for (let left = count; left > 0; left--) pushTo(queue, takeFrom(queue))
+    for (const { queue, count } of newer)
+      for (let left = count; left > 0; left--) pushSizedMessage(queue, takeSizedMessage(queue))
     this.#unshift(older)
   }
 
   get #routerQueues(): Mailbox[] {
     return [this.#cell.mailbox, this.#cell.extra!.interleavedQueue].filter(queue => queue !== undefined)
   }
-  #beginsWithReturnedMessage(queue: Mailbox): boolean {
+  #hasReturnedMessageAtFront(queue: Mailbox): boolean {
     if (queue.count === 0) return false
     return this.hasReturned({ head: queue.peek(), from: queue.peekFrom(), argument: queue.argumentAt(0) })
   }
   #shift(): SizedMessage {
     this.#countByKeyBucket[this.#keyBucketPerMessage.shift().tag]!--
-    return takeFrom(this.messages)
+    return takeSizedMessage(this.messages)
   }
   #unshift(messages: readonly SizedMessage[]): void {
     for (const message of messages.toReversed()) this.#queueFor(message.head).unshift(message, message.bytes, undefined)
@@ -102,12 +104,12 @@ export class SpillQueue {
 const identityOf = ({ head, from, argument }: TakenMessage): object =>
   ((head & ASKED) === 0 ? argument : from) as object
 
-function takeFrom(queue: Mailbox): SizedMessage {
+function takeSizedMessage(queue: Mailbox): SizedMessage {
   const message = { head: 0, from: undefined as From, argument: undefined, bytes: queue.bytes }
   queue.take(message)
   message.bytes -= queue.bytes
   return message
 }
-function pushTo(queue: Mailbox, { head, from, argument, bytes }: SizedMessage): void {
+function pushSizedMessage(queue: Mailbox, { head, from, argument, bytes }: SizedMessage): void {
   queue.push(head, from, argument, bytes)
 }

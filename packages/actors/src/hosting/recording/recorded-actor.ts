@@ -107,7 +107,7 @@ export class RecordedActor {
   readonly #globals: ReplayedGlobals | undefined
   #stateStrings: StringHashes = new Map()
   readonly #addedFields = new AddedFields()
-  #init: 'unknown' | 'small' | 'large' = 'unknown'
+  #initStatus: 'unknown' | 'small' | 'large' = 'unknown'
 
   /** `self` is the ref of the whole replicated actor, by which other actors address this one. Throws InvalidCall. */
   constructor(by: Sends, behavior: AnyBehavior, self: AnyRef) {
@@ -267,7 +267,7 @@ export class RecordedActor {
       ...plain,
       ...shape,
       ...(bare.length > 0 && { bare }),
-      ...((shape?.getters !== undefined || this.#init === 'small') && { init: cell.init }),
+      ...((shape?.getters !== undefined || this.#initStatus === 'small') && { init: cell.init }),
       ...(deleted.length > 0 && { deleted }),
     }
   }
@@ -300,7 +300,7 @@ export class RecordedActor {
     cell.state = restoreStateShape(wire, () => this.#stateFrom(state, version), initialStateFactoryOf(cell))
     // Like `state()`, the hooks `upgrade` and `restore` may return part of a module constant, which must be copied.
     if (version < this.version || recording.behavior.restore !== undefined) unshareInitialState(cell)
-    this.#findAddedFields(this.#newPlainState, wire.deleted ?? [])
+    this.#findAddedFields(this.#createPlainInitialState, wire.deleted ?? [])
     recording.timers.clear()
     recording.watches.clear()
     for (const [number, timer] of timers) recording.timers.set(number, timer)
@@ -342,17 +342,17 @@ export class RecordedActor {
   }
   /** False after a restore from a snapshot without the actor's init argument, until `offerInit` supplies that. */
   get hasInit(): boolean {
-    return this.#init !== 'unknown'
+    return this.#initStatus !== 'unknown'
   }
   /** Supplies the init argument of a later spawn. It is used only if the restored snapshot had none. */
   offerInit(init: unknown): void {
-    if (this.#init !== 'unknown') return
+    if (this.#initStatus !== 'unknown') return
     this.#setInit(init)
-    this.#findAddedFields(this.#newPlainState)
+    this.#findAddedFields(this.#createPlainInitialState)
   }
   #setInit(init: unknown): void {
     this.#recording.cell.init = init
-    this.#init = this.seal(init).bytes.length > MAX_STORED_INIT_BYTES ? 'large' : 'small'
+    this.#initStatus = this.seal(init).bytes.length > MAX_STORED_INIT_BYTES ? 'large' : 'small'
   }
   #findAddedFields(newState: () => unknown, deleted?: readonly FieldPath[]): void {
     const { cell, behavior } = this.#recording
@@ -361,11 +361,11 @@ export class RecordedActor {
     if (!this.hasInit)
       this.#addedFields.findAddedFieldsWithoutInit(state, init => plainOf(behavior, behavior.state(init as never)))
   }
-  readonly #newPlainState = (): unknown => {
+  readonly #createPlainInitialState = (): unknown => {
     const { cell, behavior } = this.#recording
     return plainOf(
       behavior,
-      this.#init === 'unknown' ? behavior.state(UNKNOWN_INIT as never) : initialStateFactoryOf(cell)(),
+      this.#initStatus === 'unknown' ? behavior.state(UNKNOWN_INIT as never) : initialStateFactoryOf(cell)(),
     )
   }
 

@@ -62,7 +62,7 @@ export interface GroupWait {
 /** A point in a workflow's journal: an entry's index and end time. Replayed time and random numbers depend on it. */
 export type Moment = readonly [index: number, time: number]
 
-export const momentOf = ({ moment, index, endedAt }: JournalEntry): Moment => moment ?? [index, endedAt!]
+export const journalMomentOf = ({ moment, index, endedAt }: JournalEntry): Moment => moment ?? [index, endedAt!]
 
 export const seedOfMoment = (seed: string, [index, time]: Moment): string => `${seed} ${index} ${time}`
 

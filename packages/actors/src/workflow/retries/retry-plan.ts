@@ -11,7 +11,7 @@ import {
   type Journal,
   type JournalEntry,
   keyOfCall,
-  momentOf,
+  journalMomentOf,
 } from '../journal/journal.ts'
 import type { Failure } from '../run-state.ts'
 import { firstCallOf } from '../steps/step-keys.ts'
@@ -36,7 +36,7 @@ export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): R
     const isRepeated = history.repeated.has(entry)
     const isOrdered = !isRepeated || history.leadsToLoop(entry)
     const fate = fateOf(entry, history, idempotencyKeyOf(failure.id, entry))
-    const moment = isRepeated ? entry.moment : momentOf(entry)
+    const moment = isRepeated ? entry.moment : journalMomentOf(entry)
     calls.set(idOf(entry), {
       id: idOf(entry),
       kind: entry.kind,

@@ -20,14 +20,14 @@ export function keyTermsOf(store: RunStore, entry: JournalEntry): NonNullable<As
   const earlier = entry.attempts! > 1 ? firstCallOf(entry) : entry.firstCall
   const { renewals = 0 } = entry
   return () => {
-    const { keepMs } = (entry.firstCall ??= earlier ?? callAt(store, store.now()))
+    const { keepMs } = (entry.firstCall ??= earlier ?? createFirstCallRecord(store, store.now()))
     return { age: earlier && Math.max(1, store.now() - earlier.at), keepMs, renewals }
   }
 }
 
 /** An attempt that was cut off has not stored whether it has made calls. */
 export function noteCutOff(store: RunStore, entry: JournalEntry): void {
-  entry.firstCall = firstCallOf(entry) ?? callAt(store, entry.startedAt)
+  entry.firstCall = firstCallOf(entry) ?? createFirstCallRecord(store, entry.startedAt)
 }
 
 /** Lets refused calls run again if the attempt has failed by a refusal, as all further ones would fail by it too. */
@@ -40,6 +40,9 @@ export function firstCallOf({ firstCall, round, startedAt }: JournalEntry): Firs
   return firstCall ?? (round === undefined ? { at: startedAt, keepMs: RECEIPT_RETENTION_MS } : undefined)
 }
 
-function callAt({ definition: { keep = DEFAULT_KEEP_MS, keepFailed = keep } }: RunStore, at: number): FirstCall {
+function createFirstCallRecord(
+  { definition: { keep = DEFAULT_KEEP_MS, keepFailed = keep } }: RunStore,
+  at: number,
+): FirstCall {
   return { at, keepMs: RECEIPT_RETENTION_MS + Math.ceil(Math.min(Math.max(keep, keepFailed), MAX_KEEP_MS)) }
 }

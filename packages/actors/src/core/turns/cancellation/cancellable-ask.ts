@@ -126,11 +126,11 @@ export class CancellableAsk extends TimerNode implements Asker {
   reply(value: unknown, from: Address, method: string): void {
     this.release()
     if (this.#takenChannelValues.length > 0)
-      this.cell.core.cancellations.rememberChannelValuesInReply(this.key, this.#takenValuesIn(value))
+      this.cell.core.cancellations.rememberChannelValuesInReply(this.key, this.#findTakenValuesInReply(value))
     this.#caller.reply(value, from, method)
   }
   /** Locates the channel values the turn has received in its reply. Empty if one is missing, or a shield was used. */
-  #takenValuesIn(reply: unknown): ChannelValueInReply[] {
+  #findTakenValuesInReply(reply: unknown): ChannelValueInReply[] {
     if (this.#hasSentSinceReceive || this.#turn!.shields !== undefined) return []
     const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []
     const fieldOf = new Map<unknown, string | undefined>(fields.map(([field, value]) => [value, field])).set(

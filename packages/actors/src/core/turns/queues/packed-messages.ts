@@ -16,7 +16,7 @@ import { objectsIn } from '../../values/objects-in.ts'
 import { serializerKey } from '../../values/sendable.ts'
 
 /** Gives a mailbox the codec for serializing messages. The codec exists only once the thread has started. */
-export interface ArgumentPacker {
+export interface MailboxCodecProvider {
   readonly codec: Pick<FrameCodec, 'borrow' | 'borrowShort' | 'writeFlat' | 'readFlat'>
 }
 
@@ -26,7 +26,7 @@ const ARGUMENT_FLAGS_MASK = ONE_ARGUMENT | MANY_ARGUMENTS
 /** A scratch buffer for encoding an object of primitives, which is the commonest argument and the fastest to encode. */
 const flatRecordScratch: Packed = { bytes: new Uint8Array(64 * 1024), start: 0, end: 0 }
 
-class Message {
+class UnpackedMessage {
   readonly head: number
   readonly from: From
   readonly argument: unknown
@@ -44,11 +44,11 @@ export class PackedMessages {
    * A record's object is the message's sender, or the whole message if it is not packed. Its tag is the head, which
    * lacks PARCEL if the argument is a flat record.
    */
-  readonly #queue: PackedQueue<From | Message>
+  readonly #queue: PackedQueue<From | UnpackedMessage>
   readonly #budget: MessageBudget
-  readonly #packer: ArgumentPacker
+  readonly #packer: MailboxCodecProvider
 
-  constructor(budget: MessageBudget, packer: ArgumentPacker) {
+  constructor(budget: MessageBudget, packer: MailboxCodecProvider) {
     this.#queue = new PackedQueue(budget)
     this.#budget = budget
     this.#packer = packer
@@ -71,7 +71,7 @@ export class PackedMessages {
     // A message that refers to `shared` bytes stays unserialized, as only its argument keeps those bytes alive.
     if (body === undefined || body.bytes[body.start] === SHARES) {
       this.#budget.addHeapBytes(bytes)
-      return queue.push(undefined, new Message(head, from, argument, bytes))
+      return queue.push(undefined, new UnpackedMessage(head, from, argument, bytes))
     }
     queue.push(body, from, (head | PARCEL) & ~UNBOUND, bytes)
     if (body instanceof Parcel && body.ownsBytes) free(body.bytes)
@@ -91,18 +91,23 @@ export class PackedMessages {
   }
 
   /** Removes and returns the oldest serialized message. The queue must not be empty. */
-  shift(): Message {
+  shift(): UnpackedMessage {
     const record = this.#queue.shift()
-    if (record.object instanceof Message) this.#budget.addHeapBytes(-record.object.bytes)
+    if (record.object instanceof UnpackedMessage) this.#budget.addHeapBytes(-record.object.bytes)
     return this.#messageOf(record)
   }
-  *[Symbol.iterator](): Generator<Message> {
+  *[Symbol.iterator](): Generator<UnpackedMessage> {
     for (const record of this.#queue) yield this.#messageOf(record)
   }
-  #messageOf({ tag: head, size, object, bytes, start, end }: PackedRecord<From | Message>): Message {
-    if (object instanceof Message) return object
-    if ((head & PARCEL) !== 0) return new Message(head, object, new Parcel(bytes, start, end), size)
-    return new Message(head, object, end === start ? undefined : this.#packer.codec.readFlat(bytes, start), size)
+  #messageOf({ tag: head, size, object, bytes, start, end }: PackedRecord<From | UnpackedMessage>): UnpackedMessage {
+    if (object instanceof UnpackedMessage) return object
+    if ((head & PARCEL) !== 0) return new UnpackedMessage(head, object, new Parcel(bytes, start, end), size)
+    return new UnpackedMessage(
+      head,
+      object,
+      end === start ? undefined : this.#packer.codec.readFlat(bytes, start),
+      size,
+    )
   }
 }
 
