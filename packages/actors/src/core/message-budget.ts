@@ -37,7 +37,7 @@ const BACKLOG_MARKS_OFFSET = THREAD_USAGE_OFFSET + MAX_THREAD_IDS * THREAD_WORDS
 export class MessageBudget {
   /** The budget's shared memory. A sender reads its nearly-full flag, and does further checks only if that is set. */
   readonly words: Int32Array
-  /** The heap bytes of this thread's queued messages. Code that takes them past `high` or `low` must call `publish`. */
+  /** The heap bytes of this thread's queued messages. Code that takes them past `high` or `low` must call `publishUsage`. */
   heap = 0
   high = 0
   low = 0
@@ -71,13 +71,13 @@ export class MessageBudget {
 
   addHeapBytes(bytes: number): void {
     this.heap += bytes
-    if (this.heap > this.high || this.heap < this.low) this.publish()
+    if (this.heap > this.high || this.heap < this.low) this.publishUsage()
   }
   addPackedBytes(bytes: number): void {
     this.#packedBytes += bytes
-    if (Math.abs(this.#packedBytes - this.#publishedPackedBytes) > this.#publishStepBytes) this.publish()
+    if (Math.abs(this.#packedBytes - this.#publishedPackedBytes) > this.#publishStepBytes) this.publishUsage()
   }
-  publish(): void {
+  publishUsage(): void {
     const { words, heap } = this
     this.high = heap + this.#publishStepBytes
     this.low = heap - this.#publishStepBytes
@@ -116,7 +116,7 @@ export class MessageBudget {
   }
 
   /** Publishes the backpressure level of a local actor, or of a key it routes, to all threads. `id` is their hash. */
-  mark(id: number, pressure: number): void {
+  markBacklogLevel(id: number, pressure: number): void {
     const at = backlogMarkIndexOf(id)
     const mark = Atomics.load(this.words, at)
     const tag = mark === 0 || ((mark ^ id) & MARK_ACTOR_TAG_MASK) === 0 ? id & MARK_ACTOR_TAG_MASK : 0

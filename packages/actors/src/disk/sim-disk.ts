@@ -19,7 +19,7 @@ class SimFile {
   unsynced: FileWrite[] = []
   now: Uint8Array = new Uint8Array()
   /** True once the file's directory entry is durable. */
-  isNamed = false
+  hasDurableDirectoryEntry = false
 
   patch(write: FileWrite): void {
     this.now = withWriteApplied(this.now, write)
@@ -114,7 +114,7 @@ export class SimDisk implements Disk {
     if (this.isFailing) return
     this.syncs++
     for (const write of unsynced) file.sync(write)
-    file.isNamed = true
+    file.hasDurableDirectoryEntry = true
     this.#removedFiles.clear()
   }
 
@@ -126,7 +126,7 @@ export class SimDisk implements Disk {
       if (!this.files.has(name) && this.#random.unit() < 0.5) this.files.set(name, file)
     this.#removedFiles.clear()
     for (const [name, file] of this.files) {
-      if (!file.isNamed && this.#random.unit() < 0.5) this.files.delete(name)
+      if (!file.hasDurableDirectoryEntry && this.#random.unit() < 0.5) this.files.delete(name)
       for (const { at, bytes } of file.unsynced) {
         const end = this.#random.unit() < 0.3 ? bytes.length : this.#random.below(bytes.length + 1)
         for (let from = 0; from < end; from += SECTOR_BYTES) {
@@ -151,7 +151,7 @@ export class SimDisk implements Disk {
     this.files = new Map(
       [...copy].map(([name, bytes]) => [
         name,
-        Object.assign(new SimFile(), { synced: bytes, now: bytes, isNamed: true }),
+        Object.assign(new SimFile(), { synced: bytes, now: bytes, hasDurableDirectoryEntry: true }),
       ]),
     )
     this.isCopy = true

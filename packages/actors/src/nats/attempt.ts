@@ -46,7 +46,7 @@ export class EventHandlingAttempt {
   }
 
   /** Rolls back the attempt to handle an event, and returns whether a retry may succeed. */
-  takeBack(error: unknown): Pick<EventFailureWire, 'error' | 'isFinal'> {
+  rollBackAfter(error: unknown): Pick<EventFailureWire, 'error' | 'isFinal'> {
     try {
       this.#rollBack()
     } catch (why) {

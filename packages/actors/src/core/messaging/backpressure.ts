@@ -174,7 +174,7 @@ export class Backpressure {
     if (pressure <= (this.#backlogMarks.get(actor)?.() ?? NO_BACKLOG)) return
     this.#scheduleBacklogCheck()
     this.#backlogMarks.set(actor, pressureNow)
-    budget.mark(actor, pressure)
+    budget.markBacklogLevel(actor, pressure)
     budget.publishBacklogMarkCount(this.#backlogMarks.size)
   }
   /** Starts the periodic check of backlogs, unless it is running. Call it before recording a new backlog. */
@@ -190,10 +190,10 @@ export class Backpressure {
     for (const [actor, pressureNow] of this.#backlogMarks) {
       if (budget.words[NEARLY_FULL_FLAG_INDEX] !== 0 && pressureNow() !== NO_BACKLOG) continue
       this.#backlogMarks.delete(actor)
-      budget.mark(actor, NO_BACKLOG)
+      budget.markBacklogLevel(actor, NO_BACKLOG)
     }
     // Publish all backlogs again, as another actor with the same hash slot may have cleared a mark.
-    for (const [actor, pressureNow] of this.#backlogMarks) budget.mark(actor, pressureNow())
+    for (const [actor, pressureNow] of this.#backlogMarks) budget.markBacklogLevel(actor, pressureNow())
     budget.publishBacklogMarkCount(this.#backlogMarks.size)
     if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size > 0)
       this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())

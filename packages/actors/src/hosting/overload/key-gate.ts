@@ -141,7 +141,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
 
   tryQueueBehindSpilled(ctx: Sends, key: string): boolean {
-    if (this.#spillQueue?.precedes(key, turnOf(ctx)) !== true) return false
+    if (this.#spillQueue?.hasOlderMessageFor(key, turnOf(ctx)) !== true) return false
     this.#spillTurnMessage(turnOf(ctx), key)
     return true
   }

@@ -35,7 +35,7 @@ export class SpillQueue {
   }
 
   /** True if the overflow queue may hold an older message for this key, which `message` must not overtake. */
-  precedes(key: string, message: TakenMessage): boolean {
+  hasOlderMessageFor(key: string, message: TakenMessage): boolean {
     return this.#countByKeyBucket[slotOf(key, KEY_HASH_BUCKETS)]! > 0 && !this.hasReturned(message)
   }
   hasReturned(message: TakenMessage): boolean {

@@ -53,7 +53,7 @@ export const messageCalls = {
   ),
   /** Takes back a reply that arrived after its ask had ended. Answers true if its values are back in their channels. */
   returnReply: byAll(['whole', 'any'], (core, call: [number, unknown], from) =>
-    core.cancellations.takeBack(from, ...call),
+    core.cancellations.returnValuesToChannels(from, ...call),
   ),
   probeCycle: byAll(
     [{ items: ['ref', 'number', 'number'] }, { items: ['ref', 'text', queuedAskSchema, list('text')] }],

@@ -76,7 +76,7 @@ export class Cancellations {
       this.#channelValuesByAsk.delete(this.#channelValuesByAsk.keys().next().value!)
   }
   /** Puts the channel values in an unread reply back into their channels. False if it has none, or one is lost. */
-  takeBack(thread: number, number: number, reply: unknown): boolean {
+  returnValuesToChannels(thread: number, number: number, reply: unknown): boolean {
     const key = this.#keyOf(thread, number)
     const values = this.#channelValuesByAsk.get(key) ?? []
     this.#channelValuesByAsk.delete(key)
@@ -159,7 +159,7 @@ export class Cancellations {
   async returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<boolean> {
     const { calls, deadLetters, nodes, platform } = this.#core
     const offer = async (thread: number): Promise<unknown> => {
-      if (thread === platform.thread) return this.takeBack(thread, number, reply)
+      if (thread === platform.thread) return this.returnValuesToChannels(thread, number, reply)
       return (
         supports(nodes.releaseOf(thread), 'crossedReplies') && (await calls.ask(thread, 'returnReply', [number, reply]))
       )
