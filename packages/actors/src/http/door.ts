@@ -37,9 +37,9 @@ export interface StaysInside<T> {
 export interface SaysNotWhichKeys {
   readonly 'add key: user.key(u => u.id), or enter: a handler that refuses strangers, or allKeys: true': never
 }
-/** A `perNode` ref has `at` too, but its door leads to one actor: that of the gateway's node. */
+/** The type of a keyed group. It excludes a `perNode` ref, whose door leads only to the actor on the gateway's node. */
 type Group = Keyed<any> & { readonly id?: undefined }
-/** The options of which a door on a group needs one. */
+/** Makes the compiler require one of `key`, `enter` and `allKeys` for a door on a group, unless it allows `anyone`. */
 type KeyGuard<T, Allow, Key, Enter, AllKeys> = T extends Group
   ? [Allow] extends [typeof anyone]
     ? unknown
@@ -65,7 +65,7 @@ type SignalGuard<H, C> = 'signal' extends C
     ? unknown
     : { signals: unknown }
   : unknown
-/** The arguments A of a handler F. Of a workflow's `signal`, only those for the signals S remain. */
+/** Narrows the arguments A of a workflow's `signal` handler F to the signals S. Other handlers keep all of A. */
 type OnlySignals<F, A, S> = F extends { readonly '~signals': unknown } ? Extract<A, [S, ...unknown[]]> : A
 type Named<H, M, Unchecked> = Unchecked extends true
   ? M

@@ -57,7 +57,7 @@ function toMsgpackTree(tree: unknown): unknown {
 const asMap = (record: object): Map<string, unknown> =>
   new Map(Object.entries(record).map(([key, item]) => [key.toWellFormed(), toMsgpackTree(item)]))
 
-/** The variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */
+/** msgpack's variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */
 const SIZES: Readonly<Record<number, readonly [kind: 'bytes' | 'text' | 'ext' | 'list' | 'map', lengthBytes: number]>> =
   {
     ...{ 0xc4: ['bytes', 1], 0xc5: ['bytes', 2], 0xc6: ['bytes', 4], 0xd9: ['text', 1], 0xda: ['text', 2] },

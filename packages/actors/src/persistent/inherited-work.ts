@@ -25,14 +25,14 @@ export interface LeftWork {
   readonly subscriptions: SubscriptionData[]
   readonly watches: WatchData[]
   readonly children: ActorRef[]
-  /** The events and piped results that have arrived, and whose handlers have not run. */
+  /** The events and `ctx.pipe` results that have arrived at the old activation, and whose handlers have not run. */
   readonly calls: [method: string, args: unknown[]][]
 }
 
 export const hasAny = ({ timers, subscriptions, watches, children, calls }: LeftWork): boolean =>
   [timers, subscriptions, watches, children, calls].some(list => list.length > 0)
 
-/** Takes the work from an actor whose incarnation is about to end. */
+/** Removes and returns the timers, subscriptions and other work of an activation that ends after a timeout. */
 export function setWorkAside(activation: Activation): LeftWork {
   const { cell, core } = activation
   const extra = cell.extra!
@@ -76,7 +76,7 @@ function takeCalls({ core, extra }: Cell): LeftWork['calls'] {
   return calls
 }
 
-/** Returns the work that the key's previous actor has sent to this new one. */
+/** Returns the timers and other work that the key's previous activation has sent to this one after a timeout. */
 export function workInMailbox({ core, extra, mailbox }: Cell): LeftWork | undefined {
   const queue = extra!.interleavedQueue ?? mailbox
   if (!queue?.count || queue.peek() >> METHOD_SHIFT !== core.platform.methods.intern(WAKE)) return undefined
@@ -84,7 +84,7 @@ export function workInMailbox({ core, extra, mailbox }: Cell): LeftWork | undefi
   return work?.timers === undefined ? undefined : (work as LeftWork)
 }
 
-/** Call this before `started`, which then renews the equal timers and subscriptions, as after a move. */
+/** Restores inherited timers and subscriptions. Call it before `started`, so that the hook does not duplicate them. */
 export function resumeWork(cell: Cell, left: LeftWork): void {
   const core = threadOf(cell)
   const extra = cell.extra!

@@ -65,7 +65,7 @@ declareTraits(wrap, { label: '' })
  */
 export function persistent<B extends AnyBehavior>(behavior: B): B
 export function persistent<B extends AnyBehavior>(behavior: B, options?: unknown): B {
-  // `behaviors.map(persistent)` passes an index.
+  // Check only an object: `behaviors.map(persistent)` passes an array index as the second argument.
   if (typeof options === 'object') checkOptions('persistent (give options to sharded or createSystem)', options!, [])
   return wrap(behavior as unknown as BehaviorValue) as unknown as B
 }
@@ -105,7 +105,7 @@ function checked(inner: BehaviorValue): BehaviorValue {
   return inner
 }
 
-/** Waits until the store can take a new group. `mayBeRenamed`: its name comes from its wrappers, which can change. */
+/** Waits until the store is ready for a new group. `mayBeRenamed`: its name derives from its wrappers. */
 async function openStore(by: Sends, group: string, mayBeRenamed: boolean): Promise<void> {
   checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
   await storeOf(by).ready()

@@ -5,7 +5,7 @@
 import type { Activation } from './activation.ts'
 
 export class ReadCheck {
-  /** How many messages of the mailbox the latest read covers. */
+  /** How many queued messages may be answered from memory, as they arrived before the latest check at the store. */
   covered = 0
   readonly #activation: Activation
   #isReading = false
@@ -14,7 +14,7 @@ export class ReadCheck {
     this.#activation = activation
   }
 
-  /** True if the first message of the mailbox may be answered from memory. Otherwise the store is asked. */
+  /** True if the next readonly call may be answered from memory. Else checks that this process owns the key. */
   permits(): boolean {
     if (this.#isReading) return false
     if (this.covered > 0) return true

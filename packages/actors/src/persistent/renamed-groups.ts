@@ -7,7 +7,7 @@ import type { PersistentThread } from './thread.ts'
 /** Returns `cart` for `logged(cached(cart))`. */
 export const withoutWrappers = (group: string): string => /^(?:[^()]+\()+([^()]+)\)+$/.exec(group)?.[1] ?? group
 
-/** Rejects with InvalidCall if the store has this group's data under another name. Waits while the store is down. */
+/** Rejects with InvalidCall if the group's data is stored under another name. Waits while the store is down. */
 export async function refuseIfRenamed({ store, spawned }: PersistentThread, group: string): Promise<void> {
   if (spawned.has(group)) return
   const stored = await store.query('the spawn of a persistent group', () => store.groups())

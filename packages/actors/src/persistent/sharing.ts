@@ -49,7 +49,7 @@ export class Sharing {
     core.platform.store!.defer(() => void this.#follow())
   }
 
-  /** False once the latest view has run out. */
+  /** False once this thread's knowledge of which processes share the store has expired. */
   get hasView(): boolean {
     return this.#core.platform.now() < this.#viewEnd
   }

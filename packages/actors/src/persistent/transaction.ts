@@ -31,7 +31,7 @@ export class Transaction {
   readonly origin: Origin
   /** For each message that other code has sent meanwhile: a function that sends it again after a rollback. */
   resends: (() => void)[] | undefined = undefined
-  /** The rows that the turn has read and not set, by their values. */
+  /** The rows that the turn has read but not written, keyed by the object that the handler got. */
   readRows: Map<unknown, Row> | undefined = undefined
   /** The error that keeps the transaction from committing, if any. */
   failure: Error | undefined = undefined

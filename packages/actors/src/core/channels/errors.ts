@@ -28,7 +28,7 @@ export function leftError({ id }: { id: ActorId }, nodeId: string | undefined): 
   return new NodeLost(text, { actor: id, ran: 'unknown', cause: new WorkCut('only actors move to another node') })
 }
 
-/** The error for `tryReceive` or `trySelect`, if the channel may have a value that only its home could hand over. */
+/** The error for a `tryReceive` or `trySelect` that cannot reach a value, because another thread or node holds it. */
 export function unreachableError(id: ActorId, where: 'thread' | 'node'): InvalidCall {
   const advice = 'use receive with a deadline, or select with after(1)'
   return new InvalidCall(`${id}: a try cannot reach the next value, which is on another ${where}; ${advice}`)

@@ -16,14 +16,14 @@ import type { Channels } from './channels.ts'
 import type { Home } from './home.ts'
 import { keyToWire } from './moves/lookup.ts'
 
-/** The time in which a callback on `task.done` or `goAll` can close the channel, or start another sender. */
+/** How long after a sender throws the channel stays usable, so that a callback can close it or start another sender. */
 const CALLBACK_GRACE_MS = 20
 
 export interface SenderFailure {
   readonly error: PackedError
   /** `pending`: other senders may be left. `final`: receivers get the error. `replaced`: another one has started since. */
   readonly phase: 'pending' | 'final' | 'replaced'
-  /** True if the goroutine had the whole channel, and was not seen to send. It may have been a reader. */
+  /** True if the failed goroutine held both ends of the channel and never sent, so it may have been only a reader. */
   readonly mayBeReader: boolean
 }
 export type SenderEvent = Omit<SenderFailure, 'phase'> | 'started' | 'sent' | 'ended' | 'none left' | 'was a reader'
@@ -38,7 +38,7 @@ export function failureAfter(failure: SenderFailure | undefined, event: SenderEv
     return { ...failure, phase: event === 'started' ? 'replaced' : 'final' }
   return event === 'sent' && failure.phase === 'pending' ? failure : undefined
 }
-/** Reports a sender's event to the channel's home. Until a sender has failed, only a throw is reported. */
+/** Reports a change among a channel's senders to its owning thread. Before any sender fails, only a throw counts. */
 function report(chan: Chan, senderEvent: SenderEvent): void {
   const { core, proxy, stream } = chan
   if (typeof senderEvent === 'string' && stream?.status.senderFailure === undefined) return
@@ -52,7 +52,7 @@ export function reportFailedSender(chan: Chan, error: unknown, mayBeReader = fal
 
 // ── one thread's goroutines ────────────────────────────────────────────────────────────────────────────────────
 
-/** The channels on which a goroutine can send through its arguments. True if it has only the two-way `Channel`. */
+/** The channels on which a goroutine can send through its arguments, each with whether it could also receive. */
 export type GivenChannels = Map<Chan, boolean>
 
 export interface GivenSender {
@@ -61,7 +61,7 @@ export interface GivenSender {
    * reader.
    */
   role: 'undecided' | 'sender' | 'reader'
-  /** `elsewhere`: only the thread where it runs knows its role. `supervised`: the record that outlasts its runs. */
+  /** Where the sending goroutine runs. `supervised` is the entry of a named goroutine, which outlasts its runs. */
   readonly kind: 'here' | 'elsewhere' | 'supervised'
   /** Returns the goroutine's id, or '' if it has none yet. */
   readonly id: () => string
@@ -80,11 +80,11 @@ export function addSender(
     for (const chan of channels.keys()) if (chan.givenSenders!.delete(key)) report(chan, 'ended')
   }
 }
-/** Makes receivers wait again, as a new goroutine may take the place of one that has failed. */
+/** Clears the sender failure of these channels, as a new goroutine may replace the one that has thrown. */
 export function noteStart(channels: GivenChannels): void {
   for (const chan of channels.keys()) report(chan, 'started')
 }
-/** Reports that the goroutine `cell` has thrown. Without `cell`, it runs on another thread. */
+/** Reports to a goroutine's channels that it has thrown. `cell` is undefined if it ran on another thread. */
 export function failSenders(channels: GivenChannels, cell: Cell | undefined, error: unknown): void {
   for (const [chan, isWhole] of channels) {
     const role = (cell && chan.givenSenders?.get(cell)?.role) ?? (isWhole ? 'undecided' : 'sender')
@@ -92,13 +92,13 @@ export function failSenders(channels: GivenChannels, cell: Cell | undefined, err
   }
 }
 
-/** Call this at the first send through an end, and at each while the channel has a failure. Returns true, for the end's flag. */
+/** Records that `owner` sends on the channel. Call it at an end's first send, and at each while a sender has failed. */
 export function noteSend(chan: Chan, owner: Cell | undefined): true {
   if (owner === undefined || !decideChannelRole(chan, owner, 'sender')) chan.hasOtherSender = true
   if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') report(chan, 'sent')
   return true
 }
-/** Call this at the first receive through a whole `Channel`. Returns true, for the end's flag. */
+/** Records that `owner` receives from the channel. Call it at the first receive through a two-way `Channel`. */
 export function noteReceive(chan: Chan, owner: Cell | undefined): true {
   if (owner !== undefined && decideChannelRole(chan, owner, 'reader')) report(chan, 'ended')
   return true
@@ -116,7 +116,7 @@ function decideChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' |
   return true
 }
 
-// ── the home's question ────────────────────────────────────────────────────────────────────────────────────────
+// ── how the owning thread finds the remaining senders ──────────────────────────────────────────────────────────
 
 /** A thread's report of a channel's senders. The lists hold goroutine ids. `hasOther`: unlisted code has sent. */
 type Senders = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
@@ -137,7 +137,7 @@ function sendersOf(chan: Chan | undefined): Senders {
 async function askForSenders({ core, chan }: Home, thread: number): Promise<Senders> {
   if (thread === core.platform.thread) return sendersOf(chan)
   if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return MAY_HAVE_SENDER
-  // If the asked thread is lost, assume that it has a sender: the channel's home then asks the other threads again.
+  // If the asked thread is lost, assume that it has a sender. The channel's owner then asks the other threads again.
   return (await core.calls.ask(thread, 'channelSenders', keyToWire(chan.key!)).catch(() => MAY_HAVE_SENDER)) as Senders
 }
 

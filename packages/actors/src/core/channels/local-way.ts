@@ -1,4 +1,4 @@
-// The operations of the thread that has a channel's home, while the buffer is in that thread's own memory.
+// The channel operations of the thread that owns the channel, while its buffer is in that thread's own heap.
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from './channel.ts'
 import { closedError } from './errors.ts'
@@ -38,7 +38,7 @@ export class LocalWay implements Way<Wait> {
   #place(held: HeldValue, call: SendCall): boolean {
     const chan = this.#chan
     const home = this.#home
-    // A channel that no other thread knows is open if its home says so.
+    // For a channel that no other thread knows, the local state is enough to tell that it is open.
     if (home.state !== 'open' || (chan.key ?? chan.broken) !== undefined) chan.checkOpen(call)
     if (chan.way !== this) chan.needHome('order') // a getter may have sent an end of this channel
     home.sent++

@@ -12,11 +12,11 @@ import type { Chan } from './channel.ts'
 
 type HandoverCall = 'takeChannel' | 'findChannel' | 'channelSides' | 'channelSenders' | 'openAsks'
 
-/** How a goroutine's wait with a signal ends after a request to end, if earlier stages feed it (core/goroutines/pipelines.ts). */
+/** The hooks by which a goroutine that was asked to end still receives the values of earlier pipeline stages. */
 export interface PipelineRules {
-  /** Runs a select that may have to drain earlier stages. Returns undefined for any other, which the caller runs. */
+  /** Runs a select that must first drain earlier pipeline stages. Undefined for any other; the caller runs that. */
   select(cases: Cases, signal: AbortSignal): Promise<object> | undefined
-  /** Notes the start of a `for await` loop with a signal. */
+  /** Called when a `for await` loop over a channel starts with an AbortSignal. */
   noteLoop(chan: Chan, reader: Cell | undefined, signal: AbortSignal): void
   mayConnectStages(chan: Chan, reader: Cell | undefined): boolean
   isEndRequest(signal: AbortSignal, reader: Cell | undefined): boolean
@@ -49,7 +49,7 @@ export interface ChannelThread extends ValueThread {
   readonly stalls: MessagingThread['stalls'] & { isBlocked(thread: number): boolean }
   readonly goroutines: {
     readonly pipelines: PipelineRules
-    /** Notes a send or a close by which a moving actor may end its goroutines (core/goroutines/succession.ts). */
+    /** Called when a moving actor sends on or closes a channel, perhaps to end the goroutines that read it. */
     dismissReaders(cell: Cell, chan: Chan): void
   }
   readonly calls: MessagingThread['calls'] & {

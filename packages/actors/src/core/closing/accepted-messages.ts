@@ -24,7 +24,7 @@ import { roleOf } from '../supervision/work-rules.ts'
 const LAST_CHANCE_MS = 500
 const NODE_POLL_MS = 100
 
-/** Stricter than `!isBusy`: goroutines, timers' turns and Troupe's own actors count too. */
+/** True if the actor has no work at all. Unlike `isBusy`, this counts goroutines, timers and internal actors too. */
 function isIdle(cell: Cell): boolean {
   const { status, mailbox, extra } = cell
   if (status !== 'running' || (extra?.run ?? extra?.supervisor) !== undefined) return false
@@ -37,9 +37,9 @@ export class AcceptedMessages {
   readonly #actorsWithBacklog = new Set<Cell>()
   /** The actors that were still handling a tell from before the close when `handle` returned. */
   readonly #actorsHandlingTells = new Set<Cell>()
-  /** Set when a key's actor gives its messages back to its router. */
+  /** Set when the stopping actor of a sharded key returns its queued messages to its router. */
   hasReturned = false
-  /** For each open turn: when a step of the close has first found it open. */
+  /** For each running turn: the time at which the shutdown first saw it running. */
   readonly #turnOpenSince = new Map<Turn, number>()
   readonly #silentThreads = new Set<number>()
 
@@ -59,7 +59,7 @@ export class AcceptedMessages {
     return `${inbound.arrivals} frames, ${directory.size} actors, ${turns} turns`
   }
 
-  /** Waits until the routers have passed on what they have now. Resolves with their `countStartedTurns`. */
+  /** Waits until this thread's routers have forwarded their queued messages. Resolves with their turn count. */
   async passOn(): Promise<number> {
     const routers = [...this.#core.directory].filter(isRouter)
     await this.#handle(routers)
@@ -91,16 +91,16 @@ export class AcceptedMessages {
     await Promise.all(busy.map(handle))
     return busy
   }
-  /** Waits until each actor has had nothing to do. Resolves with their `countStartedTurns`. */
+  /** Waits until each of these actors has been idle once. Resolves with the number of turns that they have started. */
   async settle(all: Iterable<Cell> = this.#core.directory): Promise<number> {
     const { phase, nodes } = this.#core
-    // Until a leaving node retires, other nodes keep its pinned actors and proxies busy, so those are not awaited.
+    // Until a leaving node retires, other nodes keep its pinned actors and proxies busy, so do not wait for those.
     const serves = phase.isLeaving && nodes.hosting.some(({ state }) => state === 'up')
     const cells = [...all].filter(cell => mustDrainBeforeStop(cell) && !(serves && roleOf(cell) !== 'actor'))
     await Promise.all(this.#busyActorsOf(cells).map(cell => MailboxDrain.of(cell).idle()))
     return countStartedTurns(cells)
   }
-  /** Like `settle`, but skips actors that only await a pipe, as that has not kept the process alive. */
+  /** Waits until the actors are idle, apart from those that only await a `ctx.pipe`, which keeps no process alive. */
   settleForExit(): Promise<number> {
     const hasOnlyPipes = (cell: Cell): boolean =>
       Boolean(cell.extra?.pipes?.size) && countWaitingMessages([cell]) + openTurns(cell).length === 0
@@ -114,7 +114,7 @@ export class AcceptedMessages {
     return busy
   }
 
-  /** Waits until the other nodes have what this thread has sent them, but not for one that seems to have failed. */
+  /** Waits until the other nodes have received this thread's messages, except for a node that seems to have failed. */
   async deliver(ms: number): Promise<void> {
     const { nodes, stalls, handoffs, platform } = this.#core
     const until = platform.now() + ms
@@ -128,7 +128,7 @@ export class AcceptedMessages {
     await Promise.all(nodes.met.filter(answers).map(deliverTo))
   }
 
-  /** Schedules the end of those turns of the `isDue` actors that have outlasted their grace period. */
+  /** Schedules the end of turns that have outlasted their shutdown grace period, in the actors `isDue` selects. */
   endOverdueTurns(isDue: (cell: Cell) => boolean = () => true): void {
     const dueSince = this.#core.platform.now() - CLOSE_GRACE_MS + LAST_CHANCE_MS
     const turns = [...this.#turnOpenSince].filter(

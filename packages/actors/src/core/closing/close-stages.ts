@@ -39,25 +39,25 @@ export interface JobLimits {
   readonly until: number
   /** The deadline for goroutines whose actors have moved, as those were asked to end earlier. */
   readonly movedUntil?: number
-  /** The deadline for services that have never read `ctx.signal`, and so may not notice the request to end. */
+  /** The shutdown deadline for service goroutines that never read `ctx.signal`, and so may miss the request to end. */
   readonly signallessUntil?: number
-  /** True if the services that the shutdown has restarted for late sends must end too. */
+  /** True if this is the last stage, in which the services that the shutdown has restarted must end too. */
   readonly isLast?: boolean
 }
 
 export type MessageStep = 'passOn' | 'handle' | 'finishTells' | 'settle' | 'settleForExit'
 export type CloseRequest =
-  /** The thread replies with its `idleMark`. If it has one, the given threads first receive all of its frames. */
+  /** Asks a thread for a token that proves it idle. An idle thread first delivers all its messages to `threads`. */
   | { readonly stage: 'idle'; readonly threads: readonly number[] }
-  /** The thread replies after this step of `AcceptedMessages`, with its result. */
+  /** Asks a thread to run one step of draining its actors' mailboxes (accepted-messages.ts), and for the result. */
   | { readonly stage: 'messages'; readonly step: MessageStep }
-  /** The thread replies when other nodes have its frames. */
+  /** Asks a thread to reply once the other nodes have received the messages that it has sent. */
   | { readonly stage: 'deliver'; readonly withinMs: number }
-  /** The reply lists what the thread's actors have dropped, and those that have left messages from before the close. */
+  /** Asks a thread what its actors have dropped, and which have left messages from before the close unhandled. */
   | { readonly stage: 'dropped' }
   /** The thread starts no more steps of workflows, and replies once those under way have ended or were aborted. */
   | { readonly stage: 'steps'; readonly withinMs: number }
-  /** The thread asks its services to end, and replies at once. */
+  /** Tells a thread to ask its service goroutines to end. It replies at once. */
   | { readonly stage: 'services' }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
   | ({ readonly stage: 'jobs' } & JobLimits)
@@ -82,7 +82,7 @@ export type CloseRequest =
    * messages.
    */
   | { readonly stage: 'passOn' }
-  /** The thread replies once all its actors have stopped. */
+  /** Tells a thread to stop all its actors. It replies once they have stopped. */
   | { readonly stage: 'finish'; readonly graceMs: number }
   /** The thread replies with a counter that grows while its close makes progress, to detect a stall. */
   | { readonly stage: 'progress' }
@@ -90,9 +90,9 @@ export type CloseRequest =
   | { readonly stage: 'cutOff'; readonly of: 'all' | 'selected' }
   | { readonly stage: 'resources'; readonly withinMs: number }
 
-/** The reply to the stage `finish`. */
+/** A thread's reply to the shutdown stage `finish`, once all its actors have stopped. */
 export type Finished = { readonly hasResources: boolean; readonly hasDropped: boolean }
-/** The reply to the stage `dropped`. */
+/** A thread's reply to the shutdown stage `dropped`: the messages and work that it has left undone. */
 export type Leftovers = [dropped: Dropped, unhandled: [actor: CutOff, messages: number][], hasCutTell: boolean]
 
 export class CloseStages {
@@ -118,11 +118,11 @@ export class CloseStages {
   #progress = 0
   /** True once the close has asked supervised goroutines to end, from the stage `services` on. */
   endsJobs = false
-  /** True while the close lets job goroutines run on: until the stage `jobs`, as waiting messages may start more. */
+  /** True until the shutdown stage `jobs`. Job goroutines run on until then, as queued messages may start more. */
   #sparesJobs = true
   hasCutWork = false
   /**
-   * True while the close assumes that this thread is idle. Timers are held then, as their work would not be awaited.
+   * True while a shutdown assumes that this thread is idle. Timers are paused then, as nobody would await their work.
    */
   holdsTimers = false
   readonly recalls: RecalledServices
@@ -142,10 +142,7 @@ export class CloseStages {
   get pendingHooks(): number {
     return this.#hooked.size + this.#shielded.size + this.#jobs.size
   }
-  /**
-   * Counts a message that a stop waits for as progress of the close, which may wait behind that stop. Later only hooks
-   * count.
-   */
+  /** Counts a message that a stopping actor has taken as progress of the shutdown, until the `stopping` hooks begin. */
   onOwedMessageTaken(): void {
     if (!this.#core.phase.isStopping) this.#progress++
   }
@@ -188,7 +185,7 @@ export class CloseStages {
     const { isStopping, startsSteps } = this.#core.phase
     return isStopping || (!startsSteps && extra?.transactions?.steps !== undefined)
   }
-  /** True if a supervised goroutine of this kind should end, and is not followed by another. */
+  /** True if the shutdown wants supervised goroutines of this kind to end, and not to be restarted. */
   ends(kind: 'job' | 'service' | undefined): boolean {
     return this.endsJobs && !(kind === 'job' && this.#sparesJobs)
   }
@@ -315,7 +312,7 @@ export class CloseStages {
       for (const cell of cells) {
         if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
         if (this.endsJobs && cell.extra!.run!.supervised !== undefined) cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
-        // This stage comes before the phase of a close, in which a stop fails the channels that it leaves open.
+        // Record the interrupted goroutine here: only in a later phase does a stop itself fail the channels left open.
         if (!this.#core.phase.isRetired) noteCutHolder(cell, 'cut')
         cell.extra!.run!.interrupt(this.#shielded.has(cell) ? until - platform.now() : undefined)
         requestStop(cell, false)

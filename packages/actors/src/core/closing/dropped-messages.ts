@@ -13,7 +13,7 @@ import { managesOwnWork } from '../turns/work/under-way.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { ClosingThread } from './thread.ts'
 
-/** Counts by a description, such as `to journal.write`. */
+/** How much work a stop or shutdown has dropped, by kind and by a description such as `to journal.write`. */
 export type Dropped = [kind: 'message' | 'pending pipe' | 'running turn', where: string, count: number][]
 
 const MAX_LISTED = 10
@@ -21,14 +21,14 @@ const MAX_LISTED = 10
 export class DroppedMessages {
   readonly #core: ClosingThread
   readonly #counts = new Map<string, Dropped[number]>()
-  /** True if a shutdown has cut the turn of a tell that was sent before it. */
+  /** True if a shutdown has interrupted the handler of a tell that was sent before the shutdown. */
   hasCutTell = false
 
   constructor(core: ClosingThread) {
     this.#core = core
   }
 
-  /** Notes a tell to an actor that has stopped, or to a key of the group `to`. */
+  /** Counts a dropped tell. `to` is the stopped actor, or the name of the group whose key it was for. */
   onTell(to: Address | string, method: string): void {
     if (typeof to === 'string') return this.#isCounted(undefined) ? this.#add('message', `${to}.${method}`) : undefined
     const traits = traitsOf(to.protocol)
@@ -36,7 +36,7 @@ export class DroppedMessages {
       method.startsWith('~') || traits?.expendable?.includes(method) || (traits?.internal && !traits.router)
     if (!isInternal && this.#isCounted(to.present as Cell | undefined)) this.#add('message', nameOf(to, method))
   }
-  /** Notes what a stopping actor has besides its mailbox. */
+  /** Counts the pending pipes and running turns that a stopping actor abandons. */
   onStopping(cell: Cell): void {
     const { extra, address } = cell
     extra?.owed?.onStopping()

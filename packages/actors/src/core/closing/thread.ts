@@ -1,4 +1,4 @@
-// The interface that a close requires of its thread. Every thread is a Core (core/thread/core.ts), and implements it.
+// What the shutdown code needs from its thread. `Core` (core/thread/core.ts) implements it.
 import type { SupervisionThread } from '../supervision/thread.ts'
 import type { CloseRequest, CloseStages } from './close-stages.ts'
 
@@ -9,7 +9,7 @@ export interface ClosingThread extends SupervisionThread {
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
   readonly offloads: {
-    /** Closes the resources of the threads that run such functions. */
+    /** Closes the resources that were opened on the worker threads of `run`. */
     closeResources(withinMs: number): Promise<void>
   }
   readonly calls: SupervisionThread['calls'] & {

@@ -26,7 +26,7 @@ const MAX_DIRECT_SUBSCRIPTIONS = 1_000
 const MAX_LOGGED_SUBSCRIPTIONS = 100
 /** How long the request for a shared subscription may wait, as behind those of the direct ones. */
 const SUBSCRIBE_DEADLINE_MS = 60_000
-/** How long a thread passes events on to a sharing subscriber that has left it. */
+/** How long a thread keeps forwarding events to a subscriber that has moved away, if it shared a subscription here. */
 const FORWARD_MS = 10_000
 /** How long a moved subscriber's new thread waits for an event from its old thread, which may have ended. */
 const GAP_TIMEOUT_MS = 5_000
@@ -38,7 +38,7 @@ function hasGap({ born, last, kept }: History, at: string): boolean {
   return generation === born && number < last - kept.length
 }
 
-/** Returns the events after `at`, or all retained events if some are missing. */
+/** Returns a feed's events after the event id `at`, or all retained events if some of those are no longer retained. */
 function eventsSince(history: History, at: string): FeedEvent[] {
   return hasGap(history, at) ? [...history.kept] : history.after(history.since(at).number)
 }
@@ -49,11 +49,11 @@ interface Member {
   readonly subscription: SubscriptionWire
   /** The last event id when the unanswered probe was sent. */
   atProbe?: string | undefined
-  /** When the subscriber was first seen to have left this thread. */
+  /** When this thread first noticed that the subscribed actor had moved away. */
   leftAt?: number
-  /** The updates that wait until the subscriber has got the events before them from its old thread. */
+  /** Feed updates held back until the moved subscriber has received the earlier events from its old thread. */
   held?: FeedUpdateWire[] | undefined
-  /** True once this thread has had an update for the subscriber. */
+  /** True once this thread has received a feed update for the subscriber. */
   hasUpdate?: boolean
 }
 const isActive = ({ cell: { status, extra }, token, subscription }: Member): boolean =>
@@ -164,7 +164,7 @@ export class Audience {
     const now = this.#core.platform.now()
     return member.cell.status === 'moved' && now - (member.leftAt ??= now) < FORWARD_MS
   }
-  /** Sends a subscriber's held updates once it has got the event `number`, or has got none for a while. */
+  /** Sends a moved subscriber's held updates once its old thread delivered the event `number`, or has gone silent. */
   #awaitMissingEvents(member: Member, number: number, seen = member.subscription.at, waitedMs = 0): void {
     this.#core.later(GAP_CHECK_MS, () => {
       const { at } = member.subscription

@@ -23,7 +23,7 @@ import { Feed, type FollowRequestWire } from './feed.ts'
  * The share of `askDeadline` for which a turn waits for a publisher to confirm. The rest is for the turn's own reply.
  */
 const WAIT_SHARE = 0.5
-/** In any other status the actor's feed may not be its real one, so the request goes through the mailbox. */
+/** The statuses in which an actor's feed is surely its real one. In others, a subscription waits in the mailbox. */
 const HAS_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
 
 type FollowArguments = readonly [follower: ActorRef, token: number | string, request: FollowRequestWire]
@@ -37,7 +37,7 @@ export interface Confirmation {
   readonly hasExpired?: boolean
 }
 
-/** Asks the publisher of a subscription to confirm a request. Never rejects. */
+/** Asks a publisher to confirm that a subscription is active. Never rejects. */
 export function askToConfirm(
   cell: Cell,
   { to, name }: SubscriptionWire,
@@ -45,7 +45,7 @@ export function askToConfirm(
 ): Promise<Confirmation> {
   const { core, address } = cell
   const deadline = core.limits.askDeadline * WAIT_SHARE
-  // The ask has no owner, so that neither a commit nor the deadline of the turn's own ask concerns it.
+  // The ask is made on no actor's behalf, so that no commit holds it back, and the turn's deadline does not apply.
   const asked = to.bound(undefined, { deadline }).askUnknown(FOLLOW, [follower, token, { ...request, isUrgent: true }])
   return asked.then(
     at => ({ at: typeof at === 'string' ? at : undefined }),
@@ -62,14 +62,12 @@ export function askToConfirm(
 /** For each subscriber: the time until which its turns do not wait for publishers to confirm subscriptions. */
 const waitsResumeAt = new WeakMap<Cell, number>()
 
-/**
- * Suspends an actor's waits for publishers after one has timed out, as further ones would let its queued asks expire.
- */
+/** Stops an actor from awaiting subscription confirmations after a timeout, or its queued asks would expire too. */
 export function suspendWaits(cell: Cell): void {
   waitsResumeAt.set(cell, cell.core.platform.now() + cell.core.limits.askDeadline)
 }
 
-/** Keeps a turn from ending before `confirmed` has resolved, unless the actor's waits are suspended. */
+/** Keeps a turn open until its subscription is `confirmed`, unless a recent confirmation has timed out. */
 export function holdTurn(cell: Cell, turn: Turn, confirmed: Promise<unknown>): void {
   if (cell.core.platform.now() < (waitsResumeAt.get(cell) ?? -Infinity)) return
   const all = Promise.all([turn.subscribing, confirmed]).then(() => {
@@ -78,7 +76,7 @@ export function holdTurn(cell: Cell, turn: Turn, confirmed: Promise<unknown>): v
   turn.subscribing = all
 }
 
-/** Answers an urgent `~follow` as it arrives at the publisher. Returns false if it must wait for a turn. */
+/** Confirms a subscription as its request arrives at the publisher. Returns false if the request needs a turn. */
 export function tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
   if (!HAS_OWN_FEED.includes(cell.status)) return false
   const parcel = (head & PARCEL) === 0 ? undefined : (argument as Parcel)

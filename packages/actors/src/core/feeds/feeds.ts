@@ -81,7 +81,7 @@ export class ThreadFeeds {
   #cancel: (() => void) | undefined
   #due = Infinity
   #isAfterLoss = false
-  /** The method number of `~follow`, once a behavior is loaded. */
+  /** The numeric id of the built-in method `~follow`, which subscribes to a feed. -1 until a behavior is loaded. */
   followMethod = -1
 
   constructor(core: FeedThread) {

@@ -16,9 +16,7 @@ import type { FeedThread } from './thread.ts'
 
 /** The pause before `catchUp` asks an actor again that has withheld its echo. */
 const ECHO_RETRY_MS = 100
-/**
- * How long updates from a key's next replica wait for the silent one that is being followed, whose node may be lost.
- */
+/** How long a subscription buffers updates from a key's new replica while the old one, maybe lost, is silent. */
 const HANDOVER_TIMEOUT_MS = 5_000
 
 /** An update as delivered to the subscriber, without duplicate events. */
@@ -74,7 +72,7 @@ export class Following {
   /** The buffered updates from the replicas that are taking over an available key, by generation. */
   readonly #held = new Map<string, FeedUpdateWire[]>()
   #cancelHandoverTimeout: (() => void) | undefined
-  /** Set once the followed actor has sent its last update: whether all its events have arrived. */
+  /** Set once the publishing actor has sent its last update: whether all its events have arrived. */
   #sourceEnd: 'complete' | 'incomplete' | undefined
   /** The events received so far; undefined until the actor has answered. */
   history: History | undefined

@@ -19,7 +19,7 @@ import type { RemoteStages } from './remote-stages.ts'
 import type { GoroutineRunner } from './runner.ts'
 import { threadOf } from './thread.ts'
 
-/** How long a stage that ignores a request to end may go on outside shields, while the next stage waits for it. */
+/** How long a pipeline stage that ignores a request to end may run outside `ctx.shield`, while the next stage waits. */
 const STAGE_LIMIT_MS = 2_000
 /**
  * How long the first stage of a pipeline may take to finish its current job. Less than a shutdown's default deadline.
@@ -93,7 +93,7 @@ export function runOf(cell: Cell): Cell {
 const receivesFromStage = (one: Cases[string]): one is ChannelCase =>
   one instanceof ChannelCase && !one.sends && mayConnectStages(one.chan, one.owner)
 
-/** Notes that a producer receives with a signal, and so may end by itself (producer.ts). */
+/** Records that a producer goroutine receives with an AbortSignal, and so can end by itself when asked to. */
 export function noteSignalledReceive(chan: Chan, owner: Cell | undefined, signal: AbortSignal): void {
   const producer = (owner?.extra?.run as GoroutineRunner | undefined)?.producer
   if (producer !== undefined) producer.signalledReceive = { chan, signal }

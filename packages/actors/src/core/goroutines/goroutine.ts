@@ -9,7 +9,7 @@ import { InvalidCall, describeValue } from '../errors.ts'
 import { describe } from '../values/sendable.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 
-/** The options of `go` without a `localName`. They are those of a spawn, which checks them. */
+/** The options of `go` for an unnamed goroutine. A subset of the spawn options, and the spawn validates them. */
 export interface GoOptions {
   readonly on?: ThreadLocation | undefined
 }

@@ -52,7 +52,7 @@ async function selectInPipeline(cases: Cases, stage: ChannelCase, signal: AbortS
   return (await drain(cases, owner!, selectOpen)) ?? (await rejectAsAborted(signal, stage))
 }
 
-/** Follows the channels among the arguments `init` of a goroutine that `by` has started. `isMember`: it is part of a `goAll`. */
+/** Records a new goroutine as a pipeline stage, by the channels in its arguments. `isMember`: `goAll` started it. */
 export function followStage(
   core: GoroutineThread,
   by: Cell | undefined,
@@ -78,7 +78,7 @@ export function followStage(
     noteNewSender(by, chan, address, { isMember, inputs: () => describeArguments(core, init.slice(0, -1)).inputs })
   }
 }
-/** Lists a new goroutine at the channels on which it can send. One for another thread counts while it is on its way, too. */
+/** Registers a new goroutine as a sender at its channels, even while it is still on its way to another thread. */
 function followSender(core: GoroutineThread, started: Started, given: GivenChannels): void {
   // The address is read lazily, because reading it would place a deferred goroutine on a thread.
   const address = (): Address | undefined =>

@@ -43,7 +43,7 @@ const LEFT_STAGE =
 const OPTION_KEYS: readonly string[] = ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[]
 /** How long a producer whose channel has been failed may go on, so that it can end by itself. */
 const FAILED_LIMIT_MS = 1_000
-/** How often a producer that must end is checked. After its last send, it also has this long to return. */
+/** How often a producer that was asked to end is polled. After its last send, it also has this long to return. */
 const SEND_POLL_MS = 20
 
 /** A hidden last argument, which tells the goroutine's thread that it runs a producer. */
@@ -201,10 +201,7 @@ function warnIfLeftUndrained(runner: GoroutineRunner): void {
   if (isInputOfService(runner, signalledReceive?.chan)) reportCut(cell, 'goroutine', false, LEFT_STAGE)
 }
 
-/**
- * Passes a request to end on to a pipeline's earlier stages. The first one, the **source**, gets time to finish its
- * job.
- */
+/** Passes a request to end on to a pipeline's earlier stages. The first stage gets time to finish its current job. */
 async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<void> {
   const { cell } = runner
   const core = threadOf(cell)
@@ -223,7 +220,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
     requestStop(cell, false)
     stream.interruptProducer(runner.stopped)
   }
-  // A source that never reads its signal would not end. It is between two jobs when it has sent, or waits for input.
+  // A first stage that never reads its signal must be stopped between two jobs: after a send, or while it awaits input.
   const ignoresRequest = (): boolean => !runner.hasSignal && !runner.awaitsGoroutines
   stream.afterSend = sender => {
     if (sender !== cell || !isRunning() || !ignoresRequest()) return
@@ -235,7 +232,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
     CancelScope.of(cell).has(({ chan, sends }) => sends === false && inputs.includes(chan as Chan))
   const until = core.platform.now() + SOURCE_LIMIT_MS
   while (isRunning() && core.platform.now() < until) {
-    // The values of a channel with `overflow` may be dropped, so they are no jobs.
+    // A channel with `overflow` may drop values anyway, so its producer can be stopped without losing a job.
     if (ignoresRequest() && !runner.shields?.isOpen && (output.overflow !== 'wait' || awaitsInput())) return stop()
     await core.sleep(SEND_POLL_MS)
   }

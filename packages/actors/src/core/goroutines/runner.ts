@@ -97,7 +97,7 @@ function awaitPendingSends({ cell, stopped }: GoroutineRunner): Promise<void> | 
   const endOf = ({ userPromise, chan }: Wait): unknown =>
     userPromise!.catch((error: unknown) => error instanceof TurnEnded || chan.dropped('stopped'))
   const ended = Promise.all(sends.map(endOf))
-  // The body may have given up on a send, as in a race with a timeout.
+  // The goroutine may have abandoned a send, as in a race with a timeout, so the wait for its sends is limited.
   const watch = async (left: number): Promise<void> => {
     if (await withTimeout(cell.core, DEFAULT_WORK_LIMIT_MS, ended)) return
     const { length } = sends.filter(({ hasEnded }) => !hasEnded)
@@ -138,7 +138,7 @@ export class GoroutineRunner {
   awaitsDescendants = false
   needsOvertime = false
   hasLostMember = false
-  /** Called before a `for await` loop of the body takes its next value. */
+  /** Called before a `for await` loop of the goroutine takes its next value from a channel. */
   beforeLoopRound: ((chan: Chan) => void) | undefined = undefined
   /** Set for a goroutine of `produce`. Such a goroutine takes a request to end only from this stream. */
   output: Stream | undefined = undefined
@@ -211,7 +211,7 @@ export class GoroutineRunner {
   get awaitsGoroutines(): boolean {
     return this.#started.size > 0 || CancelScope.of(this.cell).has(({ kind }) => kind === 'group')
   }
-  /** True if the body has read its `ctx.signal`, so that a request to end can reach it. */
+  /** True if the goroutine's function has read `ctx.signal`, and so can notice a request to end. */
   get hasSignal(): boolean {
     return this.#bodyAbort !== undefined
   }
@@ -230,7 +230,7 @@ export class GoroutineRunner {
   get hasEndedByItself(): boolean {
     return hasEndedByItself(this.#state)
   }
-  /** Applies an event of end-state.ts, and returns its effects once they are carried out. */
+  /** Feeds an event to the goroutine's state machine (end-state.ts), carries out the effects, and returns them. */
   apply(event: EndEvent): readonly EndEffect[] {
     const [state, ...effects] = stepEnd(this.#state, event)
     const { cell } = this
@@ -304,7 +304,7 @@ export class GoroutineRunner {
   #onWorkEnded(thrown: unknown, value: unknown): void {
     const error = hasRunDry(this, thrown) ? undefined : thrown
     this.apply({ type: 'end', exit: this.#exitOf(error) })
-    // The next goroutine goes on with the channels of this one.
+    // A supervised goroutine that restarts keeps using its channels, so its error must not fail them.
     const restarts = this.supervised?.restarts === true && !this.#givesUp(error)
     const isContinued = this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined
     if (error !== undefined && !isContinued) {
@@ -441,7 +441,7 @@ export class GoroutineRunner {
     if (this.beforeLoopRound !== undefined || !this.hasBegun) return
     const { inputs } = describeArguments(cell.core, [this.args, this.mailbox])
     this.beforeLoopRound = chan => {
-      // A closed input, or a value from its actor's `stopping` hook, tells the service to return by itself.
+      // Leave the service running if its input is closed or a `stopping` hook sent to it: it then returns by itself.
       if (!inputs.includes(chan) || chan.closed || this.#state.work !== 'open' || this.stopped !== undefined) return
       if (this.hasSignal || this.awaitsGoroutines || this.shields?.isOpen || !this.#isCutSoon) return
       cutGoroutine(cell, 'it has ignored a request to end', IGNORED_SIGNAL)

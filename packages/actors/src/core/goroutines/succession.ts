@@ -21,7 +21,7 @@ import { type GoroutineThread, threadOf } from './thread.ts'
  * actor now runs on the caller's thread. `replace`: that it ends in time, or else is cut.
  */
 export type RunEndWish = 'adopt' | 'replace' | 'await'
-/** `superseded`: the actor has moved on to yet another thread. `ended`: the work is unfinished, so the next run must start. */
+/** How a goroutine's run has ended. `superseded`: its actor moved again. `ended`: unfinished, so it must run again. */
 export type RunEnd = 'superseded' | 'ended' | ['value', unknown] | ['error', TroupeError]
 
 const IS_REPLACED = 'its work goes on elsewhere, or with newer code'
@@ -46,9 +46,9 @@ function channelIdOf(chan: Chan): string {
   return `${chan.id} ${localNumbers.get(chan)}`
 }
 
-// ── on the thread of the run ───────────────────────────────────────────────────────────────────────────────────
+// ── on the goroutine's own thread ──────────────────────────────────────────────────────────────────────────────
 
-/** Answers when the goroutine has ended. `from`: the actor's thread. */
+/** Resolves with the goroutine's outcome once it has ended. `from` is the thread of the actor that supervises it. */
 export function answerRunEnd(
   core: GoroutineThread,
   address: Address,
@@ -61,7 +61,7 @@ export function answerRunEnd(
   const { promise, resolve } = Promise.withResolvers<RunEnd>()
   void endOf(runner).then(resolve)
   if (wish === 'await') return promise
-  // A call is repeated after the loss of any thread, and must not supersede itself.
+  // The request is repeated after any thread is lost, so only one from another thread supersedes the earlier request.
   if (runner.successor?.thread !== from) runner.successor?.supersede()
   runner.successor = { thread: from, supersede: () => resolve('superseded') }
   if (runner.supervised !== undefined) askGoroutineToEnd(cell, 'its actor has moved, or has newer code')
@@ -80,7 +80,7 @@ function endInTime({ cell, ended, needsOvertime }: GoroutineRunner): void {
   void Promise.allSettled([ended]).then(() => cancels.forEach(cancel => cancel()))
 }
 
-/** Resolves when the goroutine has ended. If another must go on with its work, its sends have arrived by then. */
+/** Resolves with a goroutine's outcome. If another run must continue its work, its sends have arrived by then. */
 export async function endOf(runner: GoroutineRunner): Promise<RunEnd> {
   const [end] = await Promise.allSettled([runner.ended])
   if (runner.hasEndedByItself)

@@ -48,7 +48,7 @@ interface Options {
   readonly queue?: boolean
 }
 const OPTION_KEYS = ['localName', 'restart', 'kind', 'queue'] satisfies (keyof Options)[]
-/** With the options of a goroutine without a name, so that the error for a misspelt `localName` suggests that. */
+/** Includes the options of an unnamed goroutine, so that the error for a misspelt option can suggest the right one. */
 const ALL_OPTION_KEYS = [...OPTION_KEYS, 'on', 'name', 'pinned']
 
 function checkedOptions(options: object): Options {

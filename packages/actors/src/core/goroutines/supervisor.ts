@@ -50,7 +50,7 @@ export type GoroutineSpec = readonly [
   file: string,
   kind: GoroutineKind,
 ]
-/** A node of 0.8.0 may send no kind. Such work counts as a service, so that a move cannot end it for good. */
+/** A node of 0.8.0 may send a goroutine without a kind. It counts as a service, so a move cannot end it for good. */
 export const withKind = ([name, args, restart, file, kind]: GoroutineSpec): GoroutineSpec => [
   name,
   args,
@@ -113,7 +113,7 @@ export class SupervisedEntry {
     this.data = data
     if (data.spec !== undefined) this.listAsSender()
   }
-  /** Counts the work as a sender of the channels among its arguments, also while it is queued or waits to restart. */
+  /** Registers the goroutine as a sender of the channels in its arguments, even while queued or awaiting a restart. */
   listAsSender(): void {
     const given: GivenChannels = new Map()
     for (const object of objectsIn(this.data.spec![1])) addGiven(given, object)

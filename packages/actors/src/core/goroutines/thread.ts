@@ -44,11 +44,11 @@ export interface GoroutineThread extends ClosingThread {
   }
   /** Creates the `ctx` that a goroutine's function receives, around that of its actor. */
   goContextOf(context: TurnContext, runner: GoroutineRunner, mailbox: Channel): object
-  /** Says what a goroutine waits for, as `troupe waits` does. */
+  /** Describes what a goroutine is waiting for, in the words of the command `troupe waits`. */
   describeWaitsOf(goroutine: Cell): string
   log(cell: Cell, level: string, text: string, data: unknown): void
   readonly calls: ClosingThread['calls'] & {
-    /** Hands a goroutine's thread a channel of the copies of its task (task-copy.ts). */
+    /** Sends a goroutine's thread the channel on which remote copies of its task await its result (task-copy.ts). */
     followGoroutine(goroutine: Address, end: object): void
     /**
      * Resolves once the messages that `thread` sent earlier have reached the actor, so that news of a stop or of a
@@ -56,13 +56,13 @@ export interface GoroutineThread extends ClosingThread {
      */
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
     ask(thread: number, call: StageCall, args: unknown[]): Promise<unknown>
-    /** Asks a goroutine, and all below it, to end. Does nothing for an actor. */
+    /** Asks a goroutine, and all goroutines that it has started, to end. Does nothing for an actor. */
     askToEnd(goroutine: Address): void
-    /** Resolves when a goroutine on any thread has ended, with what has become of its work. Never rejects. */
+    /** Resolves once a goroutine anywhere has ended, with its result or the state of its work. Never rejects. */
     awaitRunEnd(goroutine: Address, wish: RunEndWish): Promise<RunEnd>
     /** Sends a request about the supervised goroutine `name` to its actor, wherever that is. */
     supervise(actor: Address, name: string, request: SupervisorRequest): Promise<unknown>
-    /** Calls `markUnfinished` of succession.ts on the goroutine's thread. */
+    /** Tells a goroutine's thread that a return of that goroutine will leave its work unfinished (succession.ts). */
     markUnfinished(goroutine: Address, channel: string): void
   }
 }

@@ -11,7 +11,7 @@ import { shortKey } from './limits.ts'
 
 export type { CallerTest }
 
-/** Returns the text by which nodes name a caller to each other. */
+/** Returns the short string by which nodes identify an authenticated caller to each other. */
 export const callerKeyOf = (who: Identity): string => shortKey(keyOf(who))
 
 interface Link {

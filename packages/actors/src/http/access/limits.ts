@@ -67,11 +67,11 @@ const MAX_CALLERS = 100_000
 
 export class Limiter {
   readonly limits: Required<Limits>
-  /** How many calls one caller may make at once. At least one, or a rate below 0.5 would never allow any. */
+  /** The burst size of one caller's rate limit. At least one, or a rate below 0.5 would never allow a call. */
   readonly #burst: number
-  /** The largest list of feeds, or message of a WebSocket. A low `limits.body` must leave room for their envelopes. */
+  /** The size limit of a WebSocket message or a list of feeds. Envelopes must fit even if `limits.body` is low. */
   readonly maxMessageBytes: number
-  /** How many feeds and calls may share a connection. A high `limits.feeds` must fit, with room for calls. */
+  /** How many feeds and calls may share a connection: all that `limits.feeds` allows, with room for calls. */
   readonly maxPerConnection: number
   readonly #callers = new Map<string, CallerUsage>()
   readonly #unknown: CallerUsage = { tokens: 0, refilledAt: 0, keys: undefined, keysSince: 0 }
@@ -87,7 +87,7 @@ export class Limiter {
     const given = Object.entries(limits).filter(([, limit]) => limit !== undefined)
     this.limits = { ...DEFAULT_LIMITS, ...Object.fromEntries(given) }
     this.#burst = Math.max(1, 2 * this.limits.rate)
-    // `ws` takes its limit as an integer of 32 bits
+    // the package `ws` needs its size limit to fit a signed 32-bit integer
     this.maxMessageBytes = Math.min(Math.max(this.limits.body, 2 ** 16), 2 ** 31 - 1)
     this.maxPerConnection = Math.max(1_000, 2 * Math.min(...this.limits.feeds))
     this.countFeed = openCounter('feeds', this.limits.feeds, 'no')
@@ -157,7 +157,7 @@ const tooMany = (detail: string, retryAfter: number): Denied =>
 
 /** The seconds after which a caller may try again to open a feed or a stream. */
 const OPEN_RETRY_AFTER = 5
-/** The refusal of a caller who has its limit of open feeds or streams. */
+/** Returns the error for a caller who has reached the limit of open feeds or streams. */
 export const tooManyOpen = (what: 'feeds' | 'streams', limit: number, ran: Ran): Denied =>
   new Denied(429, 'too-many-requests', `${limit} ${what} are the limit`, { retryAfter: OPEN_RETRY_AFTER, ran })
 

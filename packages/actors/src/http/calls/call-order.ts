@@ -4,11 +4,11 @@
 // - A call is passed to its actor only when all earlier calls with the same door and key have been passed, or have ended.
 // - The checks of all calls run side by side, and the calls of other actors do not wait.
 
-/** A call's position behind the earlier calls of its actor. */
+/** A WebSocket call's place in the queue of calls to the same actor. */
 export interface Position {
   /** Resolves when all earlier calls have been sent to the actor, or have ended. Undefined if there were none. */
   readonly ahead: Promise<void> | undefined
-  /** Lets later calls go on, as soon as the earlier ones have left too. It may be called more than once. */
+  /** Removes the call from the queue, so later calls go on once the earlier ones have. It may be called repeatedly. */
   readonly leave: () => void
 }
 
@@ -16,7 +16,7 @@ export class CallOrder {
   /** For each door and key with a call that is not yet sent to its actor: resolves when the latest one is. */
   readonly #latest = new Map<string, Promise<void>>()
 
-  /** Adds a call. `target` is its path, which ends with the handler, and its query. */
+  /** Queues a WebSocket call behind earlier ones to the same actor. `target` is its path, with handler and query. */
   add(target: string): Position {
     const queryStart = target.indexOf('?')
     const actor = target.slice(0, target.lastIndexOf('/', queryStart < 0 ? Infinity : queryStart))

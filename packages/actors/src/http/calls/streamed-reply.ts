@@ -57,7 +57,7 @@ export class ReplyStream implements AsyncIterable<string> {
   /** The message that has come from the channel, until `next` returns it. */
   #received: FeedMessage | undefined
   #wake: (() => void) | undefined
-  /** Awaited before each value. If it rejects, the reply ends with that error. */
+  /** An access check awaited before each value of a streamed reply. If it rejects, the reply ends with that error. */
   beforeValue: (() => Promise<void>) | undefined
   /** Called once, when the reply has ended in any way. */
   onEnd: (() => void) | undefined

@@ -23,7 +23,7 @@ export const ALL_FEEDS = 'all.feeds'
 /** How often a page on localhost gets a heartbeat, and after how much silence it reconnects. */
 const LOCAL_HEARTBEAT_INTERVAL_MS = 500
 const LOCAL_IDLE_TIMEOUT_MS = 3_000
-/** How often a shared stream gets a heartbeat until each of its feeds has had a message. */
+/** How often an event stream sends a heartbeat, until each of its feeds has sent its first message. */
 const STARTING_HEARTBEAT_INTERVAL_MS = 1_000
 
 /** What the HTTP routes for feeds (clients' live subscriptions) need from their gateway. */
@@ -86,7 +86,7 @@ export class FeedRoutes {
     // response could stay open for ever
     let open = subscriptions.length
     if (open === 0) sink.end()
-    // a client whose feeds start slowly would take silence for a proxy that buffers
+    // send heartbeats while feeds start slowly, or the client would take the silence for a proxy that buffers
     const starting = new Set(subscriptions)
     const beats = setInterval(() => sink.sendHeartbeat(), STARTING_HEARTBEAT_INTERVAL_MS).unref()
     sink.onEnd(() => clearInterval(beats))
@@ -109,7 +109,7 @@ export class FeedRoutes {
         send({ event: 'problem', data: this.#deps.problemJson(tooManyOpen('feeds', maxChecked, 'no')) })
         continue
       }
-      // the feeds of a stream share its token, which the middleware has seen
+      // drop a feed's own authorization header: all feeds of a stream use the stream's token, which middleware has seen
       const { authorization: _, ...headers } = subscription.headers ?? {}
       void check('GET', subscription.path).then(
         copy => this.subscribe(copy, { ...subscription, headers }, sink, closed, send, inner => this.identify(inner)),

@@ -39,7 +39,7 @@ export class JsonSchemas {
     return this.components.has(id) && JSON.stringify(this.components.get(id)) !== JSON.stringify(part)
   }
 
-  /** Returns the schemas of which a union, an intersection or a reference consists, or else the schema itself. */
+  /** Returns the JSON Schemas that make up a union, an intersection or a `$ref`, or else the schema itself. */
   branchesOf(schema: unknown, followed: readonly unknown[] = []): Json[] {
     const { $ref, allOf, oneOf = allOf, anyOf = oneOf } = Object(schema) as Json
     if (followed.includes(schema)) return []

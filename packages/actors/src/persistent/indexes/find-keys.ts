@@ -93,7 +93,7 @@ export async function countKeys<B>(
   return await query('countKeys', group, options, (index, until) => index.count(options as FindOptions, until))
 }
 
-/** `run` checks the options. It gets the time until which it may wait, or none if the answer may be partial. */
+/** Runs an index query. `run` checks the options, and gets a deadline unless a partial answer is acceptable. */
 async function query<T>(
   call: string,
   group: unknown,
@@ -104,7 +104,7 @@ async function query<T>(
   const { store, scope } = PersistentThread.of(core as StoringThread)
   const deadline = options?.deadline ?? core.limits.askDeadline
   const until = core.platform.now() + deadline
-  // `store.query` would take a thrown IndexIncomplete for a failure of the store.
+  // Return IndexIncomplete instead of throwing it, or `store.query` would take it for a failure of the store.
   const attempt = (): Promise<T | IndexIncomplete> =>
     run(groupIndex(scope, name), options?.partial ? undefined : until).catch((error: unknown) =>
       error instanceof IndexIncomplete ? error : Promise.reject(error),

@@ -30,7 +30,7 @@ export interface IndexDescription {
 
 /** A query as plain data: for a page of keys, or for the number of keys in some ranges. */
 export type Question = ({ readonly page: IndexQuery } | { readonly ranges: readonly FieldRange[] }) & {
-  /** Set if only a complete answer will do: how long a repair may be awaited. */
+  /** Set if the query needs a complete answer: how long it may wait for the index to be repaired. */
   readonly waitMs?: number
 }
 /** The result of an index query. `answer` is undefined if it would be partial and the query has `waitMs`. */

@@ -174,7 +174,7 @@ export class Inbox {
     if (this.#phase !== 'sent') return
     const preparing = this.order?.prepare(page.messages)
     if (preparing === undefined) return this.#open(page)
-    // Each read has its own list, so the list shows whether another read has replaced this one.
+    // Each read of the inbox has its own `#unseen` list, so comparing lists shows whether a newer read began.
     const unseen = this.#unseen
     const isAwaited = (): boolean => this.#phase === 'sent' && this.#unseen === unseen
     preparing.then(
@@ -326,7 +326,7 @@ export class Inbox {
     const { name, tries } = message
     return { kind: 'fail', name, tries: tries + 1, error, retryAt: retryTime(message, this.#activation.data.now()) }
   }
-  /** Stores the changes that `fill` makes, which no handler can see. */
+  /** Commits the changes to stored messages that `fill` makes, outside any handler's turn. */
   recordBookkeeping(fill: (changes: Changes) => void): void {
     const changes = new Changes()
     changes.isBookkeeping = true

@@ -7,7 +7,7 @@ import type { StoredMessage } from '../../store/contract.ts'
 
 /** A call of a handler: a stored tell, or a reminder. */
 export interface CallBody {
-  /** The id of a tell's sender, whose tells keep their order. It comes first in the text. */
+  /** The id of the tell's sender, used to keep its tells in order. It must be the first field of the stored JSON. */
   readonly from?: string
   readonly method: string
   readonly args: readonly unknown[]

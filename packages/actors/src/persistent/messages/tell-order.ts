@@ -22,14 +22,14 @@ import type { Activation } from '../activation.ts'
 import type { Changes } from '../changes.ts'
 import { senderOf } from './message-body.ts'
 
-/** The receipt that marks a key which may have failing tells. Its name sorts first, so that the claim's page has it. */
+/** The stored record that marks a key whose tells may be failing. Its name sorts first, so it loads with the key. */
 export const HAS_LINES: Receipt = { name: '!failing', value: '{}', expires: NEVER }
-/** A held tell is checked again after this time. */
+/** A stored tell that waits behind a failing one is checked again after this time. */
 const HOLD_MS = 600_000
 const PAGE_MESSAGES = 1_000
 const HELD = 'it waits behind an earlier tell of its sender that has failed'
 
-/** The names of one sender's tells, oldest first, and whether each is held. */
+/** The names of one sender's stored tells, oldest first, each with whether it waits behind a failing one. */
 type SenderQueue = Map<string, boolean>
 const firstOf = (line: SenderQueue | undefined): string | undefined => line?.keys().next().value
 
@@ -47,12 +47,12 @@ export class TellOrder {
   constructor(activation: Activation) {
     this.#activation = activation
   }
-  /** Returns the order of a key that has just been claimed, unless none of its tells can be failing. */
+  /** Creates the tell order of a key on activation, or returns undefined if no tell of it can be failing. */
   static of(activation: Activation, { receipts }: Claimed): TellOrder | undefined {
     const mayFail = receipts.some(({ name }) => name === HAS_LINES.name) || activation.probation?.hasSetAside === true
     return mayFail ? new TellOrder(activation) : undefined
   }
-  /** Returns the order of a key whose first tell is about to fail. */
+  /** Creates an empty tell order, for a key in which a stored tell is about to fail for the first time. */
   static empty(activation: Activation): TellOrder {
     const order = new TellOrder(activation)
     order.#isStale = false
@@ -101,7 +101,7 @@ export class TellOrder {
     )
   }
 
-  /** Holds a tell that is behind a failing one of its sender, and then returns true. */
+  /** If a stored tell is behind a failing one of the same sender, holds it back and returns true. */
   tryHold(message: StoredMessage): boolean {
     const { name } = message
     const first = firstOf(this.#senderQueues.get(senderOf(message) ?? ''))
@@ -140,7 +140,7 @@ export class TellOrder {
     }
     if (shortened.size > 0) this.#release(shortened, changes)
   }
-  /** Makes a page of tells due in each sender's queue that begins with a held one. */
+  /** For each sender's queue whose failing tell is gone, makes the next page of held tells due. */
   #release(lines: Iterable<SenderQueue>, changes: Changes): void {
     const now = this.#activation.data.now()
     for (const line of lines) {

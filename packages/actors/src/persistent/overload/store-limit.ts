@@ -14,13 +14,13 @@ export const QUEUE_MS = 200
 const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
-/** A store whose round trip has never been shorter counts as distant, and keeps FIRST_LIMIT. */
+/** A store whose fastest round trip takes this long counts as distant, and keeps at least FIRST_LIMIT. */
 const DISTANT_MS = 100
 /**
- * A near store has become distant if its round trip takes this long at any load. Other threads' queues explain less.
+ * A nearby store counts as distant once even its unloaded round trip takes this long, which queueing cannot explain.
  */
 const BECAME_DISTANT_MS = 275
-/** For how many batches a quick batch counts as evidence, and up to which multiple of its load. */
+/** For how many batches a quick batch is evidence of the store's capacity, and up to what multiple of its load. */
 const RECENT_BATCHES = 8
 const MAX_PROVEN_FACTOR = 4
 
@@ -33,7 +33,7 @@ export class StoreLimit {
   #load = 0
   #addedMs = 0
   #previous = { load: 0, ms: 0 }
-  /** The time of the latest batch that its load has not slowed down, or of a quicker one since. */
+  /** The store's round trip without queueing: that of the latest batch not slowed by load, or a quicker one since. */
   #distanceMs = Infinity
   /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
   readonly #measuredCapacities: number[] = []

@@ -16,7 +16,7 @@ export class SchemaCheck {
   readonly #path: FieldPath
   readonly #owner: StateOwner
   readonly #state: StoredState
-  /** The latest part that was validated, and why it does not fit. */
+  /** The JSON that was last validated against the state's schema, and the reason if it was invalid. */
   #verdict: { readonly part: JsonText; readonly misfit: string | undefined } | undefined = undefined
 
   constructor(schema: Schema, path: FieldPath, owner: StateOwner, state: StoredState) {
@@ -26,7 +26,7 @@ export class SchemaCheck {
     this.#state = state
   }
 
-  /** Returns or throws as `run` does, once the schema has judged the state that it leaves. */
+  /** Calls `run`, and passes on its result or error once the schema has validated the resulting state. */
   after(run: () => unknown): unknown {
     const judged = (end: () => unknown): unknown => {
       const text = this.#state.changedText()
@@ -49,8 +49,7 @@ export class SchemaCheck {
   }
 
   /**
-   * Throws InvalidCall if the state violates its schema. A change outside a turn was not awaited, so may only be
-   * logged.
+   * Throws InvalidCall if the state violates its schema. For a change outside a turn, an async schema only logs that.
    */
   refuseMisfit(text: JsonText): void {
     const { id, cell, thread } = this.#owner

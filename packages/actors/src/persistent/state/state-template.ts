@@ -27,11 +27,11 @@ export class StateTemplate {
       this.#getters = survey.getters.flatMap(([holder, name]) => orNone(survey.fieldPathOf(holder)?.concat(name)))
       this.#bare = survey.bare.flatMap(object => orNone(survey.fieldPathOf(object)))
     } catch {
-      // A `state()` that throws, or whose result cannot be stored, fails only new keys.
+      // Ignore a `state()` that throws or cannot be stored: it fails only new keys, and stored keys must still load.
     }
   }
 
-  /** Gives a state that has been loaded its getters, and takes the prototypes from its dictionaries. Returns it. */
+  /** Restores the getters and null prototypes of a state that was loaded from JSON. Returns that state. */
   applyTo(state: unknown, newState: InitialStateFactory): unknown {
     if (this.#getters.length + this.#bare.length === 0) return state
     const bare = this.#bare.map(path => valueAt(state, path)).filter(isRecord)
@@ -42,7 +42,7 @@ export class StateTemplate {
     )
   }
 
-  /** Throws NotStorable if the state would read differently after a wake. It must have no cycle. */
+  /** Throws NotStorable if the state would behave differently after being stored and loaded. It must have no cycle. */
   check(state: unknown, newState: InitialStateFactory): void {
     try {
       const survey = new StateSurvey(this.#behavior, state)
@@ -78,7 +78,7 @@ export class StateTemplate {
   }
 }
 
-/** Throws NotStorable for a ref with options, and for an object that is in two places and can be changed. */
+/** Throws NotStorable if the state holds a ref with options, or the same mutable object in two places. */
 function checkRepeatedObjects(survey: StateSurvey): void {
   const ref = survey.refs.find(one => plainOptionsOf(one) !== undefined || one.limits!.signal !== undefined)
   if (ref !== undefined) {
@@ -91,7 +91,7 @@ function checkRepeatedObjects(survey: StateSurvey): void {
   throw unstorable(survey.pathOf(...repeat), `the same object as state${survey.pathOf(repeat[0])}`, advice)
 }
 
-/** Dates and instances of classes count as values, like the `now` in `{ createdAt: now, updatedAt: now }`. */
+/** False for Dates and class instances, which may repeat in a state, as in `{ createdAt: now, updatedAt: now }`. */
 function isMutable(value: unknown): boolean {
   if (Array.isArray(value) || isRecord(value)) return !Object.isFrozen(value) || Object.values(value).some(isMutable)
   return value instanceof Map || value instanceof Set || ArrayBuffer.isView(value)

@@ -48,7 +48,7 @@ export type StateOwner = Pick<
   'id' | 'group' | 'thread' | 'behavior' | 'refs' | 'state' | 'isEnded' | 'readRow'
 > & { readonly cell?: Cell }
 
-/** Each key of a behavior has the template of its first one. */
+/** For each behavior: where its initial state has getters and null prototypes. The first key's state serves for all. */
 const templates = new WeakMap<BehaviorValue, StateTemplate>()
 
 export class StoredState {
@@ -60,7 +60,7 @@ export class StoredState {
   readonly #indexer: Indexer | undefined
   readonly #schema: Schema | undefined
   readonly schemaCheck: SchemaCheck | undefined
-  /** Undefined if the state is not the user's. */
+  /** Where the initial state has getters and null prototypes. Undefined for the state of an internal behavior. */
   #template: StateTemplate | undefined = undefined
   #text: JsonText = ''
   /** What `restore` has made of a text, if that differs from it. Another call may not repeat it, as with a time. */
@@ -247,7 +247,7 @@ export class StoredState {
     if (this.#behavior.snapshot === undefined && this.#behavior.restore === undefined) this.rollBack()
     else unshareInitialState(cell)
   }
-  /** Starts to follow the fields of a new actor's state. Pass that state, and its plain form `fresh`, if at hand. */
+  /** Starts tracking which fields a new actor's state has. Pass that state and its plain form `fresh` if known. */
   #track(fresh?: unknown, first?: unknown): void {
     if (this.#describe !== undefined) return
     const { group, thread } = this.#owner
@@ -273,7 +273,7 @@ export class StoredState {
     return encode(plain, this.#refs, 'state')
   }
 
-  /** Returns the text of the state in memory if a transaction has changed it, and it can be stored. */
+  /** Returns the state's JSON if a transaction has changed the state, after checking that it can be stored. */
   changedText(): JsonText | undefined {
     const text = this.currentText()
     return text === this.#text ? undefined : text
@@ -356,7 +356,7 @@ export class StoredState {
   rollBack(): void {
     this.adopt(decode(this.#text, this.#refs))
   }
-  /** Makes the actor's state from `plain`, which must equal that of the last ended transaction. */
+  /** Rebuilds the actor's state from `plain`, which must be the state of the last finished transaction. */
   adopt(plain: unknown): void {
     this.#owner.state = this.#restored(plain)
     if (this.#behavior.restore === undefined) return

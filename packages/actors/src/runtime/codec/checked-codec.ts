@@ -6,7 +6,7 @@ import type { BorrowedEncoding } from '../../core/platform.ts'
 import { Codec } from './codec.ts'
 import { MAX_KEPT_BYTES } from './tokens.ts'
 
-/** A byte that starts no msgpack value, so a range that is filled with it cannot be decoded. */
+/** A byte that starts no msgpack value. Expired buffers are filled with it, so that a late read fails. */
 const POISON = 0xc1
 
 export class CheckedCodec extends Codec {
@@ -34,13 +34,13 @@ export class CheckedCodec extends Codec {
   }
 }
 
-/** A borrowed result. Once it has expired, reading `bytes` throws, and a view that was taken earlier holds POISON. */
+/** An encoded value that the next encoding invalidates. Reading `bytes` then throws, and earlier views hold garbage. */
 class Loan implements BorrowedEncoding {
   readonly start: number
   readonly end: number
   readonly sealed: number
   #bytes: Uint8Array | undefined
-  /** A large value is not copied, because its buffer is not reused and the borrower may claim it. */
+  /** True if `bytes` is a private copy. A large value is not copied, as its buffer is never reused. */
   readonly #isCopy: boolean
 
   constructor({ bytes, start, end, sealed = 0 }: BorrowedEncoding) {

@@ -1,5 +1,5 @@
-// The operations of a thread whose channel has its home on another thread, and no ring. They travel through the proxy. Each
-// first joins the ring that the home may have opened meanwhile.
+// The channel operations of a thread that neither owns the channel nor shares a ring with its owner. They go through
+// the proxy. Each first joins the shared-memory ring that the owner may have opened meanwhile.
 import type { Cell } from '../../turns/cell.ts'
 import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
 import type { Chan } from '../channel.ts'
@@ -48,7 +48,7 @@ export class RemoteWay implements Way<Wait> {
   }
 
   enter(wait: Wait): void {
-    // The client that streamed from this channel has left. A handler's send goes ahead, as it may find room at the home.
+    // A goroutine's send fails if this stream's HTTP client has left. A handler's goes ahead, as it may find room.
     const readerLeft = wait.sends ? this.#chan.stream?.sendError : undefined
     if (readerLeft !== undefined && isProducer(wait.owner)) return wait.abandon(readerLeft)
     wait.selection?.publish() // the select may have begun in a ring
@@ -58,14 +58,14 @@ export class RemoteWay implements Way<Wait> {
   close(mayBeClosed: boolean): void {
     const proxy = this.#chan.proxy!
     const lostWith = proxy.closed ? -1 : proxy.entry.lostWith
-    // A leave has ended the channel, and told whoever still waited. A close could do no more.
+    // The owning node has left, which has ended the channel and its waiters, so only the proxy is left to close.
     if (lostWith >= 0 && mayHaveLeft(proxy.core, lostWith)) return proxy.close()
     this.#chan.checkOpen('close')
     proxy.close(mayBeClosed)
   }
 }
 
-/** Refuses `moved` inside the value, as a local `offer` does, so that it makes no difference where the home is. */
+/** Sends a value to a remote channel. Like a local send, it refuses a `moved` buffer nested inside the value. */
 function putWhole(proxy: Proxy, value: unknown, isTry: boolean): boolean {
   return refusingMoved(WHOLE_VALUE_ONLY, () => proxy.put(value, isTry))
 }

@@ -48,7 +48,7 @@ export class Arena {
   readonly threads: ArenaThreads
   readonly #slabBytes: number
   readonly #slabShift: number
-  /** The largest block: half the arena, as its tables leave no room for a larger power of two. Safe to shift. */
+  /** The largest block of the arena: half its size, as its tables leave no room for a higher power of two. */
   readonly #maxBlockBytes: number
   readonly #slabs = new Array<Slab | undefined>(SLABS).fill(undefined)
   /** This thread's slabs that have a free block, by the binary logarithm of their block size. */
@@ -99,7 +99,7 @@ export class Arena {
     return taken * this.#slabBytes
   }
 
-  /** Like `allocate`, but the memory belongs to the thread that has allocated `beside`. Any thread can free it. */
+  /** Allocates shared memory in the name of the thread that allocated the address `beside`. Any thread can free it. */
   allocateRun(bytes: number, beside: number): number {
     return (
       this.#takeConsecutiveSlabs(bytes, Atomics.load(this.words, OWNERS + (beside >> this.#slabShift))) <<
@@ -115,7 +115,7 @@ export class Arena {
     if (first !== 0) withRoom.push((this.#slabs[first] = new Slab(first, blockBytes)))
     return first !== 0
   }
-  /** Takes the lowest free slabs, so that the pages that have been touched are used again. Returns the first, or 0. */
+  /** Takes the lowest run of free slabs, to reuse pages already mapped. Returns the first slab, or 0 if none. */
   #takeConsecutiveSlabs(bytes: number, taker: number): number {
     const count = Math.ceil(bytes / this.#slabBytes)
     let first = Math.ceil(TABLE_BYTES / this.#slabBytes)

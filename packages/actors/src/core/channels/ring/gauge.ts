@@ -29,7 +29,7 @@ const IS_CLOSED = 1
 const IS_POLLED = 2
 const IS_LENT = 4
 const COUNT_SHIFT = 3
-/** The most slots that can be in use, whatever the capacity. A higher count would wrap to a negative one. */
+/** The most buffer slots that the shared counter can record as used. A higher count would overflow below zero. */
 const MAX_USED = 2 ** (31 - COUNT_SHIFT) - 1
 /** The first word of a gauge that a thread is about to fill in. */
 const RESERVED = -1

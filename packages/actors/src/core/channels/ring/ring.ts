@@ -47,12 +47,12 @@ const CLOSED = 1
 const SEALED = 2
 const GROWN = 4
 const FLAGS = CLOSED | SEALED | GROWN
-/** Each segment has this many times the cells of the one before it. */
+/** Each new segment of a growing ring has this many times the slots of the previous one. */
 const GROWTH = 4
 
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */
 const TAG_BITS = 2
-/** The share of the arena that one value may take. A larger one goes by the home's heap, which frees its memory. */
+/** The share of the shared memory that one channel value may take. A larger value goes through the owner's heap. */
 const MAX_VALUE_SHARE = 1 / 16
 /** Up to this many bytes, a loop copies faster than a call. */
 const MAX_LOOP_COPY_BYTES = 96
@@ -113,7 +113,7 @@ export class Ring {
   readonly #capacity: number
   readonly #maxValueBytes: number
   readonly #first: Segment
-  /** The segments in which this thread has last found HEAD and the first free cell. */
+  /** The ring segments in which this thread has last found the oldest value (HEAD) and the first free slot. */
   #front: Segment
   #back: Segment
   /** What `#findTail` has found: the first free position, and its cell. Later, it is a lower bound, like `#knownHead`. */
@@ -138,7 +138,7 @@ export class Ring {
     this.#maxValueBytes = arena.bytes.length * MAX_VALUE_SHARE - 4
     this.#first = this.#front = this.#back = new Segment(arena, address, 0)
   }
-  /** Returns undefined if the arena lacks room. */
+  /** Allocates a ring in shared memory. Returns undefined if the arena has no room for it. */
   static create(arena: Arena, capacity: number, minCells: number = capacity): Ring | undefined {
     const size = 2 ** Math.ceil(Math.log2(minCells))
     const address = arena.allocate(HEADER_BYTES)
@@ -197,7 +197,7 @@ export class Ring {
     const at = firstCell + (((this.#tail - base) >> 1) & (size - 1))
     return Atomics.compareExchange(this.#arena.longWords, at, this.#tailCell, cell[0]!) === this.#tailCell
   }
-  /** Tries once to end the full segment, and to link a larger one. Returns false if the arena has no room for that. */
+  /** Tries once to close the ring's full segment and to append a larger one. False if shared memory is short. */
   #grow(): boolean {
     const { at, size } = this.#back
     if (Atomics.load(this.#words, at + NEXT) === 0) {

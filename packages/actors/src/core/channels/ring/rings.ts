@@ -18,7 +18,7 @@ import { Seats } from './seats.ts'
 
 /** Between the sweeps of a thread's housekeeping, one runs whenever the holds to be swept have doubled from this many. */
 const MIN_HOLDS_PER_SWEEP = 64
-/** A ring keeps its size between bursts that are closer than this. */
+/** A grown ring is replaced by a small one only after it has been idle for this long. */
 const SHRINK_AFTER_MS = 10_000
 
 /** The value of REQUEUED: the ticket of each wait that has queued at the home again, and its number of arrival. */
@@ -26,7 +26,7 @@ export type Requeued = [ticket: number, arrival: number][]
 /** What another thread needs in order to find a ring: the address of its seats, and the thread that owns its memory. */
 export type RingLocation = readonly [address: number, owner: number]
 
-/** The key under which a gauge lists a ring, and the ring's capacity. */
+/** The key under which a channel's shared-memory ring is listed for other threads, and the ring's capacity. */
 export interface RingName {
   readonly key: ChannelKey
   readonly capacity: number
@@ -52,7 +52,7 @@ export class RingHold {
   /** True while the thread may have something to free. */
   needsSweep = false
   /**
-   * Closes a grown ring, so that a small one replaces it. Set only on the home's thread, and only if the ring can grow.
+   * Replaces a grown ring by a small one. Set only on the thread that owns the channel, and only if the ring can grow.
    */
   shrink: (() => void) | undefined = undefined
   /** The number of values that had been received when `tidy` last saw it change, and the time of that. */
@@ -142,7 +142,7 @@ export class Rings {
     if (isInProcess && !peers.hasLost(homeThread))
       channels.sendToPeer(homeThread, key, REQUEUED, ringId, thread, 0, requeued)
   }
-  /** Calls `use` with the ring that a gauge lists, if there is one. Its memory stays valid for that call. */
+  /** Calls `use` with the channel's shared-memory ring, if one is listed. Its memory stays valid during that call. */
   withListed<T>(entry: RingName, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
     const { arena } = this
     const { key } = entry

@@ -16,7 +16,7 @@ export const SENDERS = 1
 export const SENIOR_AFTER_MS = 2
 /** A thread that has not answered its wake-up after this long is overdue, and others no longer wait for it. */
 export const OVERDUE_AFTER_MS = 2
-/** Another thread may have read the clock this much later. Any other negative age has wrapped. */
+/** How far ahead another thread's clock reading may be. A timestamp further in the future has wrapped around. */
 const MAX_CLOCK_LEAD_MS = 50
 
 // The words of the header. Each word with two offsets exists for both sides.
@@ -31,7 +31,7 @@ const HOME = 7
 /** The seat that has last received or begun to wait, and how often that has changed since the home last moved. */
 const LAST_RECEIVER = 8
 const RECEIVER_CHANGES = 9
-/** Two words: the claim of the select whose value a preview has (../preview.ts). The first is its index + 1. */
+/** The offset of two words that identify the select whose value is in this preview ring. The first is its index + 1. */
 const CLAIM = 10
 const HEADER_WORDS = 16
 
