@@ -40,7 +40,7 @@ export interface SaysNotWhichKeys {
 /** The type of a keyed group. It excludes a `perNode` ref, whose door leads only to the actor on the gateway's node. */
 type Group = Keyed<any> & { readonly id?: undefined }
 /** Makes the compiler require one of `key`, `enter` and `allKeys` for a door on a group, unless it allows `anyone`. */
-type KeyGuard<T, Allow, Key, Enter, AllKeys> = T extends Group
+type RequiredKeyOptions<T, Allow, Key, Enter, AllKeys> = T extends Group
   ? [Allow] extends [typeof anyone]
     ? unknown
     : [Key, Enter, AllKeys] extends [undefined, undefined, false]
@@ -51,22 +51,22 @@ type KeyGuard<T, Allow, Key, Enter, AllKeys> = T extends Group
 export interface AdmitsOnUndefined<Name> {
   readonly 'undefined admits the caller, so let this handler return true or false': Name
 }
-type EnterGuard<Reply, Name> = unknown extends Reply
+type EnterReplyCheck<Reply, Name> = unknown extends Reply
   ? unknown
   : undefined extends Reply
     ? [Reply] extends [void | false | null]
       ? unknown
       : AdmitsOnUndefined<Name>
     : unknown
-type SignalsIn<H> = H extends { readonly signal: { readonly '~signals': infer Names } } ? Names & string : never
+type SignalNamesOf<H> = H extends { readonly signal: { readonly '~signals': infer Names } } ? Names & string : never
 /** Makes `signals` a required option of a door that exposes the `signal` of a workflow. */
-type SignalGuard<H, C> = 'signal' extends C
-  ? [SignalsIn<H>] extends [never]
+type RequiredSignalsOption<H, C> = 'signal' extends C
+  ? [SignalNamesOf<H>] extends [never]
     ? unknown
     : { signals: unknown }
   : unknown
 /** Narrows the arguments A of a workflow's `signal` handler F to the signals S. Other handlers keep all of A. */
-type OnlySignals<F, A, S> = F extends { readonly '~signals': unknown } ? Extract<A, [S, ...unknown[]]> : A
+type ArgumentsForSignals<F, A, S> = F extends { readonly '~signals': unknown } ? Extract<A, [S, ...unknown[]]> : A
 type Named<H, M, Unchecked> = Unchecked extends true
   ? M
   : M extends keyof H
@@ -126,7 +126,7 @@ export interface DoorOptions<
   A = Allowed | readonly Allowed[],
   N = TakesNothing<H>,
   O = boolean,
-  S = SignalsIn<H>,
+  S = SignalNamesOf<H>,
 > {
   /**
    * The callers that may use the door: `anyone`, a kind of identity, `user.if(…)`, or a list of these, of which one is
@@ -182,15 +182,21 @@ export function door<
   A extends Allowed | readonly Allowed[] = Allowed,
   N extends TakesNothing<H> | undefined = undefined,
   O extends boolean = false,
-  const S extends SignalsIn<H> = never,
+  const S extends SignalNamesOf<H> = never,
 >(
   to: T,
   options: DoorOptions<H, R, C, E, K, U, A, N, O, S> &
     NoInfer<
-      KeyGuard<T, A, K, N, O> & SignalGuard<H, C> & (N extends keyof H ? EnterGuard<ClientReply<H[N]>, N> : unknown)
+      RequiredKeyOptions<T, A, K, N, O> &
+        RequiredSignalsOption<H, C> &
+        (N extends keyof H ? EnterReplyCheck<ClientReply<H[N]>, N> : unknown)
     >,
 ): Door<
-  { readonly [M in keyof Pick<H, R | C>]: (...args: OnlySignals<H[M], ClientArguments<H[M]>, S>) => ClientReply<H[M]> },
+  {
+    readonly [M in keyof Pick<H, R | C>]: (
+      ...args: ArgumentsForSignals<H[M], ClientArguments<H[M]>, S>
+    ) => ClientReply<H[M]>
+  },
   R,
   { readonly [N in keyof E]: E[N] extends EventKind<infer D> ? D : never },
   T extends Group ? (K extends KeyRule ? 'one' : 'keyed') : 'one'
@@ -341,7 +347,7 @@ function exposedHandlersOf(
         `'${name}' does not say what it takes: write takes(schema, handler), or make the door unchecked`,
       )
     const schemas = declared
-      ? [signalNameOf(to, declared, signals), takes?.[1] ?? ANY_VALUE]
+      ? [signalNameSchemaOf(to, declared, signals), takes?.[1] ?? ANY_VALUE_SCHEMA]
       : (takes ?? (unchecked ? undefined : []))
     const { deadline: deadlineMs, cancellable } = rules?.[name] ?? {}
     return [name, { name, isRead, schemas, gives, deadlineMs, isCancellable: cancellable === true }]
@@ -349,9 +355,13 @@ function exposedHandlersOf(
   return new Map(all)
 }
 
-const ANY_VALUE = schemaOf(value => ({ value }))
+const ANY_VALUE_SCHEMA = schemaOf(value => ({ value }))
 /** Returns the schema of a signal's name at this door. `declared` is empty if the workflow has no schemas for signals. */
-function signalNameOf(to: ActorRef | KeyedRefs, declared: readonly string[], signals: readonly string[] = []): Schema {
+function signalNameSchemaOf(
+  to: ActorRef | KeyedRefs,
+  declared: readonly string[],
+  signals: readonly string[] = [],
+): Schema {
   const choice = declared.length === 0 ? '' : `; the workflow has ${declared.join(', ')}`
   if (signals.length === 0)
     throw invalidDoor(to, `name the signals that its callers may send, as in signals: ['name']${choice}`)

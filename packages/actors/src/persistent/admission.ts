@@ -14,7 +14,7 @@ import type { Activation } from './activation.ts'
 import type { Delivery } from './messages/inbox.ts'
 import { GatedKey } from './overload/gated-key.ts'
 import { keyedCallAt } from './idempotency/waiting-calls.ts'
-import { ReadCheck } from './read-check.ts'
+import { ReadonlyOwnershipCheck } from './read-check.ts'
 
 /** Stands in for the turn of a transaction's participant, which is admitted like a handler that awaits. */
 const AWAITING: Handler = async () => {}
@@ -40,7 +40,7 @@ export class Admission {
   /** True while a handler waits for all turns to be stored. No other turn starts meanwhile, or it would starve. */
   #isDraining = false
   #gated: GatedKey | undefined = undefined
-  #readCheck: ReadCheck | undefined = undefined
+  #readCheck: ReadonlyOwnershipCheck | undefined = undefined
 
   constructor(activation: Activation) {
     this.#activation = activation
@@ -68,7 +68,7 @@ export class Admission {
       return name === WAKE
     }
     const isNested = queue === cell.extra!.interleavedQueue && name !== WAKE
-    if (!activation.thread.sharing.permits(activation, isNested) && !this.#isCheckedRead(queue)) return false
+    if (!activation.thread.sharing.permits(activation, isNested) && !this.#isVerifiedReadonlyCall(queue)) return false
     if (name === WAKE || activation.visit !== undefined) return true
     const isMail = queue === cell.mailbox
     if (isMail && inbox.overtakes <= 0 && !inbox.isHeld && !inbox.isOvertaken) return false
@@ -99,11 +99,11 @@ export class Admission {
     inbox.overtakes--
   }
 
-  #isCheckedRead(queue: Mailbox): boolean {
+  #isVerifiedReadonlyCall(queue: Mailbox): boolean {
     const { cell, commits, thread, visit } = this.#activation
     if (thread.sharing.hasView || queue !== cell.mailbox || !commits.isStored || visit !== undefined) return false
     if (!cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]?.readonly) return false
-    return (this.#readCheck ??= new ReadCheck(this.#activation)).permits()
+    return (this.#readCheck ??= new ReadonlyOwnershipCheck(this.#activation)).permits()
   }
 
   /** The record of a failed message does not hold up the next stored one, or each would cost a round trip. */

@@ -18,7 +18,7 @@ import type { TakenMessage } from '../core/turns/queues/mailbox.ts'
 import { nextPeriod, type TimerData, UserTimer, type WatchData } from '../core/turns/self-calls.ts'
 import type { Activation } from './activation.ts'
 
-export interface LeftWork {
+export interface InheritedWork {
   readonly timerCount: number
   readonly origins: [name: string, origin: WorkOrigin][]
   readonly timers: [data: TimerData, ms: number | undefined, isAwaited: boolean][]
@@ -29,11 +29,11 @@ export interface LeftWork {
   readonly calls: [method: string, args: unknown[]][]
 }
 
-export const hasAny = ({ timers, subscriptions, watches, children, calls }: LeftWork): boolean =>
+export const hasAnyWork = ({ timers, subscriptions, watches, children, calls }: InheritedWork): boolean =>
   [timers, subscriptions, watches, children, calls].some(list => list.length > 0)
 
 /** Removes and returns the timers, subscriptions and other work of an activation that ends after a timeout. */
-export function setWorkAside(activation: Activation): LeftWork {
+export function takeWorkToPassOn(activation: Activation): InheritedWork {
   const { cell, core } = activation
   const extra = cell.extra!
   const { methods } = core.platform
@@ -61,11 +61,13 @@ export function setWorkAside(activation: Activation): LeftWork {
     subscriptions,
     watches: Array.from(extra.watching?.values() ?? [], watch => watch.data()).filter(([, name]) => isOfCall(name)),
     children: children.map(child => new ActorRef(child, undefined)),
-    calls: takeCalls(cell).filter(([name]) => isOfCall(name) || subscriptions.some(([, one]) => one.method === name)),
+    calls: takePendingSelfCalls(cell).filter(
+      ([name]) => isOfCall(name) || subscriptions.some(([, one]) => one.method === name),
+    ),
   }
 }
-function takeCalls({ core, extra }: Cell): LeftWork['calls'] {
-  const calls: LeftWork['calls'] = []
+function takePendingSelfCalls({ core, extra }: Cell): InheritedWork['calls'] {
+  const calls: InheritedWork['calls'] = []
   const { methods } = core.platform
   for (const call = {} as TakenMessage; extra!.systemQueue?.count;) {
     extra!.systemQueue.take(call)
@@ -77,20 +79,20 @@ function takeCalls({ core, extra }: Cell): LeftWork['calls'] {
 }
 
 /** Returns the timers and other work that the key's previous activation has sent to this one after a timeout. */
-export function workInMailbox({ core, extra, mailbox }: Cell): LeftWork | undefined {
+export function findInheritedWork({ core, extra, mailbox }: Cell): InheritedWork | undefined {
   const queue = extra!.interleavedQueue ?? mailbox
   if (!queue?.count || queue.peek() >> METHOD_SHIFT !== core.platform.methods.intern(WAKE)) return undefined
-  const work = queue.argumentAt(0) as Partial<LeftWork> | undefined
-  return work?.timers === undefined ? undefined : (work as LeftWork)
+  const work = queue.argumentAt(0) as Partial<InheritedWork> | undefined
+  return work?.timers === undefined ? undefined : (work as InheritedWork)
 }
 
 /** Restores inherited timers and subscriptions. Call it before `started`, so that the hook does not duplicate them. */
-export function resumeWork(cell: Cell, left: LeftWork): void {
+export function resumeInheritedWork(cell: Cell, left: InheritedWork): void {
   const core = threadOf(cell)
   const extra = cell.extra!
   const { methods } = core.platform
   const now = core.platform.now()
-  const work = core.copyFor(left, cell) as LeftWork // the refs of an ended actor send nothing
+  const work = core.copyFor(left, cell) as InheritedWork // the refs of an ended actor send nothing
   extra.timerCount = Math.max(extra.timerCount, work.timerCount)
   extra.origins = new Map(work.origins)
   for (const [[number, method, args, period, { at }], ms, isAwaited] of work.timers) {
@@ -105,7 +107,7 @@ export function resumeWork(cell: Cell, left: LeftWork): void {
   }
   adoptChildren(cell, work)
 }
-export function adoptChildren(cell: Cell, { children }: LeftWork): void {
+export function adoptChildren(cell: Cell, { children }: InheritedWork): void {
   for (const { address } of children) {
     ;(cell.extra!.remoteChildren ??= new Map()).set(address.id, address)
     threadOf(cell).calls.parented(address, cell.address)

@@ -4,7 +4,7 @@
 // had arrived. Another process would have had to claim the key, which raises the epoch.
 import type { Activation } from './activation.ts'
 
-export class ReadCheck {
+export class ReadonlyOwnershipCheck {
   /** How many queued messages may be answered from memory, as they arrived before the latest check at the store. */
   covered = 0
   readonly #activation: Activation
@@ -19,11 +19,11 @@ export class ReadCheck {
     if (this.#isReading) return false
     if (this.covered > 0) return true
     this.#isReading = true
-    this.#activation.core.platform.store!.defer(() => void this.#read())
+    this.#activation.core.platform.store!.defer(() => void this.#verifyOwnershipAtStore())
     return false
   }
 
-  async #read(): Promise<void> {
+  async #verifyOwnershipAtStore(): Promise<void> {
     const activation = this.#activation
     const { group, key, cell, thread } = activation
     const peek = (): ReturnType<typeof thread.store.peek> => {

@@ -175,7 +175,7 @@ export class Transactions {
 }
 
 /** The heap overhead of a message that is held until the commit, besides its arguments. */
-const HELD_SEND_BYTES = 512
+const HELD_SEND_OVERHEAD_BYTES = 512
 
 /** Holds a persistent actor's plain tells, forwards and deferred replies as effects of its transactions. */
 export class TransactionOutbox extends Outbox {
@@ -198,9 +198,9 @@ export class TransactionOutbox extends Outbox {
     const effect: Effect = error => (error === undefined ? send() : drop?.(error))
     let isResent = false
     const { budget } = this.#activation.cell.core.platform
-    budget.addHeapBytes(bytes + HELD_SEND_BYTES)
+    budget.addHeapBytes(bytes + HELD_SEND_OVERHEAD_BYTES)
     transactions.hold(error => {
-      budget.addHeapBytes(-bytes - HELD_SEND_BYTES)
+      budget.addHeapBytes(-bytes - HELD_SEND_OVERHEAD_BYTES)
       if (!isResent) effect(error)
     })
     transactions.resendIfForeign(() => {

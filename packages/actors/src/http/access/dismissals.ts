@@ -20,9 +20,9 @@ interface Link {
 
 export class Dismissals {
   #latest: Link = {}
-  #listings = 0
+  #callerListingCount = 0
   /** For each caller in the latest listing: the number of the first listing from which it has been in every one. */
-  #listedSince = new Map<string, number>()
+  #firstListingByCaller = new Map<string, number>()
 
   add(test: CallerTest): void {
     this.#latest.next = { test }
@@ -41,9 +41,11 @@ export class Dismissals {
     }
     this.add(who => test(who))
     await visit(test)
-    const listing = ++this.#listings
-    test = who => isOfKind(who) && (this.#listedSince.get(callerKeyOf(who)) ?? Infinity) > listing
-    this.#listedSince = new Map(Array.from(callers.keys(), key => [key, this.#listedSince.get(key) ?? listing]))
+    const listing = ++this.#callerListingCount
+    test = who => isOfKind(who) && (this.#firstListingByCaller.get(callerKeyOf(who)) ?? Infinity) > listing
+    this.#firstListingByCaller = new Map(
+      Array.from(callers.keys(), key => [key, this.#firstListingByCaller.get(key) ?? listing]),
+    )
     const listed = [...callers].filter(([, who]) => isOfKind(who))
     callers.clear() // the test keeps this scope for as long as an earlier WebSocket lives
     return listed

@@ -72,7 +72,7 @@ export class Limiter {
   /** The size limit of a WebSocket message or a list of feeds. Envelopes must fit even if `limits.body` is low. */
   readonly maxMessageBytes: number
   /** How many feeds and calls may share a connection: all that `limits.feeds` allows, with room for calls. */
-  readonly maxPerConnection: number
+  readonly maxRequestsPerConnection: number
   readonly #callers = new Map<string, CallerUsage>()
   readonly #unknown: CallerUsage = { tokens: 0, refilledAt: 0, keys: undefined, keysSince: 0 }
   /** The number of calls that wait for their reply. */
@@ -89,7 +89,7 @@ export class Limiter {
     this.#burst = Math.max(1, 2 * this.limits.rate)
     // the package `ws` needs its size limit to fit a signed 32-bit integer
     this.maxMessageBytes = Math.min(Math.max(this.limits.body, 2 ** 16), 2 ** 31 - 1)
-    this.maxPerConnection = Math.max(1_000, 2 * Math.min(...this.limits.feeds))
+    this.maxRequestsPerConnection = Math.max(1_000, 2 * Math.min(...this.limits.feeds))
     this.countFeed = openCounter('feeds', this.limits.feeds, 'no')
     this.countStream = openCounter('streams', this.limits.streams, 'yes')
   }
@@ -156,15 +156,15 @@ const tooMany = (detail: string, retryAfter: number): Denied =>
   new Denied(429, 'too-many-requests', detail, { retryAfter })
 
 /** The seconds after which a caller may try again to open a feed or a stream. */
-const OPEN_RETRY_AFTER = 5
+const OPEN_RETRY_AFTER_SECONDS = 5
 /** Returns the error for a caller who has reached the limit of open feeds or streams. */
-export const tooManyOpen = (what: 'feeds' | 'streams', limit: number, ran: Ran): Denied =>
-  new Denied(429, 'too-many-requests', `${limit} ${what} are the limit`, { retryAfter: OPEN_RETRY_AFTER, ran })
+export const openLimitError = (what: 'feeds' | 'streams', limit: number, ran: Ran): Denied =>
+  new Denied(429, 'too-many-requests', `${limit} ${what} are the limit`, { retryAfter: OPEN_RETRY_AFTER_SECONDS, ran })
 
 /** Counts the open feeds, or the open streams, of each caller and of all. `ran` is that of a refusal. */
 function openCounter(what: 'feeds' | 'streams', limit: readonly [number, number], ran: Ran): CountOpen {
   const byCaller = new Map<string | undefined, number>()
-  const more = { retryAfter: OPEN_RETRY_AFTER, ran }
+  const more = { retryAfter: OPEN_RETRY_AFTER_SECONDS, ran }
   let total = 0
   const change = (callerKey: string | undefined, by: number): void => {
     const count = (byCaller.get(callerKey) ?? 0) + by
@@ -175,7 +175,7 @@ function openCounter(what: 'feeds' | 'streams', limit: readonly [number, number]
   return callerKey => {
     const [each, all] = limit
     if (total >= all) throw new Denied(503, `too-many-${what}`, `${all} ${what} are open already`, more)
-    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each) throw tooManyOpen(what, each, ran)
+    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each) throw openLimitError(what, each, ran)
     change(callerKey, 1)
     return () => change(callerKey, -1)
   }

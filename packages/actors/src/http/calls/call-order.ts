@@ -14,17 +14,17 @@ export interface Position {
 
 export class CallOrder {
   /** For each door and key with a call that is not yet sent to its actor: resolves when the latest one is. */
-  readonly #latest = new Map<string, Promise<void>>()
+  readonly #lastCallByActor = new Map<string, Promise<void>>()
 
   /** Queues a WebSocket call behind earlier ones to the same actor. `target` is its path, with handler and query. */
   add(target: string): Position {
     const queryStart = target.indexOf('?')
     const actor = target.slice(0, target.lastIndexOf('/', queryStart < 0 ? Infinity : queryStart))
-    const ahead = this.#latest.get(actor)
+    const ahead = this.#lastCallByActor.get(actor)
     const { promise, resolve } = Promise.withResolvers<void>()
-    this.#latest.set(actor, promise)
+    this.#lastCallByActor.set(actor, promise)
     const letNextGo = (): void => {
-      if (this.#latest.get(actor) === promise) this.#latest.delete(actor)
+      if (this.#lastCallByActor.get(actor) === promise) this.#lastCallByActor.delete(actor)
       resolve()
     }
     return { ahead, leave: ahead === undefined ? letNextGo : () => void ahead.then(letNextGo) }

@@ -44,31 +44,38 @@ export class Fields {
       return !hasOneMeaning(values)
     })
     const isUntyped = (name: string): boolean => typesOf(name).includes('any')
-    if (repeated.length > 0) return refuse(repeated, repeated.some(isUntyped) ? `${REPEATED}. ${UNTYPED}` : REPEATED)
+    if (repeated.length > 0)
+      return rejectFields(
+        repeated,
+        repeated.some(isUntyped) ? `${REPEATED_FIELD_MESSAGE}. ${UNTYPED_FIELD_MESSAGE}` : REPEATED_FIELD_MESSAGE,
+      )
     const result = await schema['~standard'].validate(fields)
     const mayBeList = (name: string): boolean =>
-      isUntyped(name) && (fails(result, name) || Array.isArray(fieldOf(result, name)))
+      isUntyped(name) && (hasIssueForField(result, name) || Array.isArray(fieldOf(result, name)))
     const suspects = Object.keys(fields).filter(mayBeList)
     if (suspects.length === 0) return result
     const lists = Object.fromEntries(suspects.map(name => [name, this.#values.get(name)]))
     try {
       const asLists = await schema['~standard'].validate({ ...fields, ...lists })
       const differs = (name: string): boolean => !isDeepStrictEqual(fieldOf(result, name), fieldOf(asLists, name))
-      const misread = suspects.filter(name => !fails(asLists, name) && (fails(result, name) || differs(name)))
-      return misread.length === 0 ? result : refuse(misread, UNTYPED)
+      const misread = suspects.filter(
+        name => !hasIssueForField(asLists, name) && (hasIssueForField(result, name) || differs(name)),
+      )
+      return misread.length === 0 ? result : rejectFields(misread, UNTYPED_FIELD_MESSAGE)
     } catch {
       return result // a transform that throws for a list takes a string
     }
   }
 }
 
-const REPEATED = 'the name is repeated, but openapi.json has no list here. Send one value, or JSON as ?args='
-const UNTYPED =
+const REPEATED_FIELD_MESSAGE =
+  'the name is repeated, but openapi.json has no list here. Send one value, or JSON as ?args='
+const UNTYPED_FIELD_MESSAGE =
   'A list in a form or a query needs a JSON Schema: on the server, install @valibot/to-json-schema, or use zod 4.2 or later (not zod/mini)'
-const refuse = (names: readonly string[], message: string): Validated<never> => ({
+const rejectFields = (names: readonly string[], message: string): Validated<never> => ({
   issues: names.map(name => ({ message, path: [name] })),
 })
-const fails = ({ issues }: Validated<unknown>, name: string): boolean =>
+const hasIssueForField = ({ issues }: Validated<unknown>, name: string): boolean =>
   issues?.some(issue => keysOfIssue(issue)[0] === name) === true
 const fieldOf = (result: Validated<unknown>, name: string): unknown => Object(Object(result).value)[name]
 

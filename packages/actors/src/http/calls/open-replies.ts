@@ -60,7 +60,8 @@ export class OpenReplies {
       throw error
     }
     this.#byTicket.set(ticket, { stream, who, scope: scopeOf(request), isResumable })
-    if (request.door.enter !== undefined) stream.beforeValue = recheckOf(request, incoming.header(SESSION_HEADER))
+    if (request.door.enter !== undefined)
+      stream.checkBeforeEachValue = recheckOf(request, incoming.header(SESSION_HEADER))
     if (incoming.isLocal !== true) stream.watchReader()
   }
 

@@ -9,7 +9,7 @@ import { queryArguments } from '../calls/arguments.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type GatewayFeeds, ReplyIsStream } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
-import { type Limiter, tooManyOpen } from '../access/limits.ts'
+import { type Limiter, openLimitError } from '../access/limits.ts'
 import type { MiddlewareChecks } from '../access/middleware.ts'
 import { eventText, HEARTBEAT, isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
 import { LOOPBACK } from '../access/origins.ts'
@@ -76,8 +76,8 @@ export class FeedRoutes {
   async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
     const caller = await this.identify(incoming)
     const check = this.#deps.middleware.forStream(incoming)
-    const { maxMessageBytes, maxPerConnection } = this.#deps.limiter
-    const subscriptions = parseSubscriptions(parseBody(await incoming.read(maxMessageBytes)), maxPerConnection)
+    const { maxMessageBytes, maxRequestsPerConnection } = this.#deps.limiter
+    const subscriptions = parseSubscriptions(parseBody(await incoming.read(maxMessageBytes)), maxRequestsPerConnection)
     const sink = new EventSink(HEARTBEAT)
     this.#deps.feeds.addSink(sink, incoming.header('troupe-line'))
     const closed = new AbortController()
@@ -106,7 +106,7 @@ export class FeedRoutes {
         continue
       }
       if (index >= maxChecked) {
-        send({ event: 'problem', data: this.#deps.problemJson(tooManyOpen('feeds', maxChecked, 'no')) })
+        send({ event: 'problem', data: this.#deps.problemJson(openLimitError('feeds', maxChecked, 'no')) })
         continue
       }
       // drop a feed's own authorization header: all feeds of a stream use the stream's token, which middleware has seen

@@ -8,7 +8,7 @@ import { checkPersistentGroup } from '../keys.ts'
 import { PersistentThread, type StoringThread } from '../thread.ts'
 
 /** The pause before a query looks at an incomplete index again. */
-const POLL_MS = 200
+const INCOMPLETE_INDEX_POLL_MS = 200
 
 /** The fields of a behavior's index. Any are accepted if its type does not tell. */
 export type FieldsOf<B> = B extends { readonly '~fields'?: infer F }
@@ -115,6 +115,6 @@ async function query<T>(
     const leftMs = until - core.platform.now()
     const advice = 'For what the index has so far, pass partial: true'
     if (leftMs <= 0) throw new Expired(`${call}: after ${deadline} ms, ${answer.message}. ${advice}`, { ran: 'no' })
-    await awaited(core, store.pause(Math.min(POLL_MS, leftMs)))
+    await awaited(core, store.pause(Math.min(INCOMPLETE_INDEX_POLL_MS, leftMs)))
   }
 }

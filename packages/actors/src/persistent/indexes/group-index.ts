@@ -29,12 +29,12 @@ export interface IndexDescription {
 }
 
 /** A query as plain data: for a page of keys, or for the number of keys in some ranges. */
-export type Question = ({ readonly page: IndexQuery } | { readonly ranges: readonly FieldRange[] }) & {
+export type IndexRequest = ({ readonly page: IndexQuery } | { readonly ranges: readonly FieldRange[] }) & {
   /** Set if the query needs a complete answer: how long it may wait for the index to be repaired. */
   readonly waitMs?: number
 }
 /** The result of an index query. `answer` is undefined if it would be partial and the query has `waitMs`. */
-type Answer<T> = [answer: T | undefined, incomplete: Incomplete | undefined]
+type IndexResult<T> = [answer: T | undefined, incomplete: Incomplete | undefined]
 
 /** Thrown if an index has no complete answer at the moment. The message says why. */
 export class IndexIncomplete extends Error {}
@@ -105,7 +105,7 @@ export class GroupIndex {
   }
 
   /** Answers for a worker. Returns undefined if a hot upgrade has reached only one of the two threads. */
-  async answerWorker(question: Question, version: number): Promise<Answer<unknown> | undefined> {
+  async answerWorker(question: IndexRequest, version: number): Promise<IndexResult<unknown> | undefined> {
     return this.#behavior?.version === version ? await this.#answer(question) : undefined
   }
 
@@ -163,14 +163,14 @@ export class GroupIndex {
     return `. If this recurs, give all threads and processes the same build and init${values}`
   }
 
-  async #ask<T>(question: Question, until: number | undefined): Promise<[T, Incomplete | undefined]> {
+  async #ask<T>(question: IndexRequest, until: number | undefined): Promise<[T, Incomplete | undefined]> {
     const waitMs = until === undefined ? undefined : Math.max(0, until - this.#thread.core.platform.now())
     const [answer, incomplete] = await this.#answer<T>(waitMs === undefined ? question : { ...question, waitMs })
     if (answer === undefined) throw new IndexIncomplete(incomplete!.why)
     return [answer, incomplete]
   }
 
-  async #answer<T>(question: Question): Promise<Answer<T>> {
+  async #answer<T>(question: IndexRequest): Promise<IndexResult<T>> {
     const status = await this.#update(question.waitMs)
     const ofMain = status && !this.#isOwn(status.definition) && (await this.#askMainThread<T>(question))
     if (ofMain) return ofMain
@@ -189,11 +189,11 @@ export class GroupIndex {
   }
 
   /** Returns undefined unless this is a worker, and its main thread has spawned the group. */
-  async #askMainThread<T>(question: Question): Promise<Answer<T> | undefined> {
+  async #askMainThread<T>(question: IndexRequest): Promise<IndexResult<T> | undefined> {
     const { core } = this.#thread
     if (core.platform.thread === 0) return undefined
     const answer = core.calls.ask(0, 'queryIndex', [this.#group, question, this.#behavior!.version])
-    return (await core.noted(answer, 'the store')) as Answer<T> | undefined
+    return (await core.noted(answer, 'the store')) as IndexResult<T> | undefined
   }
 
   /** Returns null unless this thread's code agrees with all stored fields. */

@@ -15,7 +15,7 @@ import type { Activation } from '../activation.ts'
 import { Changes } from '../changes.ts'
 import { publishEvent } from './durable-events.ts'
 import { type CallBody, callOf, senderOf } from './message-body.ts'
-import { HAS_LINES, TellOrder } from './tell-order.ts'
+import { FAILING_TELLS_RECEIPT, TellOrder } from './tell-order.ts'
 import { scheduleOf } from '../reminders/schedule.ts'
 import { dueCall } from '../reminders/stored-reminder.ts'
 import { backoffMs } from '../../client/backoff.ts'
@@ -320,7 +320,7 @@ export class Inbox {
       thread,
     } = this.#activation
     const messages = [this.#failureOf(message, why)]
-    void thread.store.send({ kind: 'commit', group, key, epoch, messages, receipts: [HAS_LINES] })
+    void thread.store.send({ kind: 'commit', group, key, epoch, messages, receipts: [FAILING_TELLS_RECEIPT] })
   }
   #failureOf(message: StoredMessage, error: string): MessageChange {
     const { name, tries } = message

@@ -23,15 +23,15 @@ import type { Changes } from '../changes.ts'
 import { senderOf } from './message-body.ts'
 
 /** The stored record that marks a key whose tells may be failing. Its name sorts first, so it loads with the key. */
-export const HAS_LINES: Receipt = { name: '!failing', value: '{}', expires: NEVER }
+export const FAILING_TELLS_RECEIPT: Receipt = { name: '!failing', value: '{}', expires: NEVER }
 /** A stored tell that waits behind a failing one is checked again after this time. */
-const HOLD_MS = 600_000
-const PAGE_MESSAGES = 1_000
-const HELD = 'it waits behind an earlier tell of its sender that has failed'
+const HELD_TELL_RECHECK_MS = 600_000
+const MESSAGES_PER_PAGE = 1_000
+const HELD_TELL_REASON = 'it waits behind an earlier tell of its sender that has failed'
 
 /** The names of one sender's stored tells, oldest first, each with whether it waits behind a failing one. */
 type SenderQueue = Map<string, boolean>
-const firstOf = (line: SenderQueue | undefined): string | undefined => line?.keys().next().value
+const firstTellOf = (line: SenderQueue | undefined): string | undefined => line?.keys().next().value
 
 export class TellOrder {
   /** True while the senders' queues are being read from the store. A change to them would outdate the read. */
@@ -40,7 +40,7 @@ export class TellOrder {
   /** The stored tells that wait in order, by sender. */
   readonly #senderQueues = new Map<string, SenderQueue>()
   /** The sender of each tell that is in a sender's queue. */
-  readonly #senders = new Map<string, string>()
+  readonly #senderByTell = new Map<string, string>()
   /** True if the senders' queues in the store may differ from those in memory. */
   #isStale = true
 
@@ -49,7 +49,8 @@ export class TellOrder {
   }
   /** Creates the tell order of a key on activation, or returns undefined if no tell of it can be failing. */
   static of(activation: Activation, { receipts }: Claimed): TellOrder | undefined {
-    const mayFail = receipts.some(({ name }) => name === HAS_LINES.name) || activation.probation?.hasSetAside === true
+    const mayFail =
+      receipts.some(({ name }) => name === FAILING_TELLS_RECEIPT.name) || activation.probation?.hasSetAside === true
     return mayFail ? new TellOrder(activation) : undefined
   }
   /** Creates an empty tell order, for a key in which a stored tell is about to fail for the first time. */
@@ -64,33 +65,33 @@ export class TellOrder {
    * meanwhile.
    */
   prepare(page: readonly StoredMessage[]): Promise<void> | undefined {
-    const firsts = new Set(page.flatMap(message => firstOf(this.#senderQueues.get(senderOf(message) ?? '')) ?? []))
+    const firsts = new Set(page.flatMap(message => firstTellOf(this.#senderQueues.get(senderOf(message) ?? '')) ?? []))
     for (const { name } of page) firsts.delete(name)
     if (!this.#isStale && firsts.size === 0) return undefined
     this.isLoading = true
-    return this.#refresh([...firsts]).finally(() => (this.isLoading = false))
+    return this.#reloadSenderQueues([...firsts]).finally(() => (this.isLoading = false))
   }
-  async #refresh(firsts: readonly string[]): Promise<void> {
-    if (!this.#isStale && (await this.#areStored(firsts))) return
+  async #reloadSenderQueues(firsts: readonly string[]): Promise<void> {
+    if (!this.#isStale && (await this.#areTellsStored(firsts))) return
     const { group, key, thread, data } = this.#activation
     await data.stored()
     this.#senderQueues.clear()
-    this.#senders.clear()
+    this.#senderByTell.clear()
     for (let after: MessageId | undefined, hasMore = true; hasMore;) {
-      const query = { group, key, after, limit: PAGE_MESSAGES }
+      const query = { group, key, after, limit: MESSAGES_PER_PAGE }
       const { items, more } = await thread.store.retrying(
         () => thread.store.messages(query),
         () => !data.isEnded,
       )
-      for (const message of items) if (message.ready > 0) this.#enter(message, message.tries === 0)
+      for (const message of items) if (message.ready > 0) this.#addToSenderQueue(message, message.tries === 0)
       hasMore = more && items.length > 0
       if (hasMore) after = { group, key, name: items.at(-1)!.name }
     }
     this.#isStale = false
     if (!data.isEnded)
-      this.#activation.inbox.recordBookkeeping(changes => this.#release(this.#senderQueues.values(), changes))
+      this.#activation.inbox.recordBookkeeping(changes => this.#releaseHeldTells(this.#senderQueues.values(), changes))
   }
-  #areStored(names: readonly string[]): Promise<boolean> {
+  #areTellsStored(names: readonly string[]): Promise<boolean> {
     const { group, key, thread } = this.#activation
     return new Promise(resolve =>
       thread.store.submit(
@@ -104,60 +105,62 @@ export class TellOrder {
   /** If a stored tell is behind a failing one of the same sender, holds it back and returns true. */
   tryHold(message: StoredMessage): boolean {
     const { name } = message
-    const first = firstOf(this.#senderQueues.get(senderOf(message) ?? ''))
+    const first = firstTellOf(this.#senderQueues.get(senderOf(message) ?? ''))
     if (first === undefined || name <= first) return false
-    this.#enter(message, true)
+    this.#addToSenderQueue(message, true)
     const { inbox, data } = this.#activation
-    inbox.recordBookkeeping(changes => changes.changeMessage(hiddenUntil(name, data.now() + HOLD_MS)))
+    inbox.recordBookkeeping(changes =>
+      changes.changeMessage(hideMessageChange(name, data.now() + HELD_TELL_RECHECK_MS)),
+    )
     return true
   }
   /** Puts a tell that has failed at the head of its sender's queue. */
   failed(message: StoredMessage, changes: Changes): void {
-    this.#enter(message, false)
-    changes.addReceipt(HAS_LINES)
+    this.#addToSenderQueue(message, false)
+    changes.addReceipt(FAILING_TELLS_RECEIPT)
   }
-  #enter(message: StoredMessage, isHeld: boolean): void {
+  #addToSenderQueue(message: StoredMessage, isHeld: boolean): void {
     const sender = senderOf(message)
     if (sender === undefined) return
     this.#senderQueues.set(
       sender,
       (this.#senderQueues.get(sender) ?? new Map<string, boolean>()).set(message.name, isHeld),
     )
-    this.#senders.set(message.name, sender)
+    this.#senderByTell.set(message.name, sender)
   }
 
   /** Removes the tells that a transaction deletes from their senders' queues, and adds the resulting changes to it. */
   advance(changes: Changes): void {
     const shortened = new Set<SenderQueue>()
     for (const [name, list] of changes.messages ?? []) {
-      const sender = this.#senders.get(name)
+      const sender = this.#senderByTell.get(name)
       if (sender === undefined || list.at(-1)!.kind !== 'delete') continue
       const line = this.#senderQueues.get(sender)!
-      this.#senders.delete(name)
+      this.#senderByTell.delete(name)
       line.delete(name)
       shortened.add(line)
       if (line.size === 0) this.#senderQueues.delete(sender)
     }
-    if (shortened.size > 0) this.#release(shortened, changes)
+    if (shortened.size > 0) this.#releaseHeldTells(shortened, changes)
   }
   /** For each sender's queue whose failing tell is gone, makes the next page of held tells due. */
-  #release(lines: Iterable<SenderQueue>, changes: Changes): void {
+  #releaseHeldTells(lines: Iterable<SenderQueue>, changes: Changes): void {
     const now = this.#activation.data.now()
     for (const line of lines) {
       if (line.values().next().value !== true) continue
       for (const name of line.keys().take(MAX_INBOX_MESSAGES)) {
         line.set(name, false)
-        changes.changeMessage(hiddenUntil(name, now))
+        changes.changeMessage(hideMessageChange(name, now))
       }
     }
-    if (this.#senderQueues.size === 0) changes.addReceipt({ ...HAS_LINES, expires: 0 })
+    if (this.#senderQueues.size === 0) changes.addReceipt({ ...FAILING_TELLS_RECEIPT, expires: 0 })
   }
 }
 
-const hiddenUntil = (name: string, retryAt: number): FailMessage => ({
+const hideMessageChange = (name: string, retryAt: number): FailMessage => ({
   kind: 'fail',
   name,
   tries: 0,
-  error: HELD,
+  error: HELD_TELL_REASON,
   retryAt,
 })

@@ -15,14 +15,14 @@ const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
 /** A store whose fastest round trip takes this long counts as distant, and keeps at least FIRST_LIMIT. */
-const DISTANT_MS = 100
+const DISTANT_STORE_ROUND_TRIP_MS = 100
 /**
  * A nearby store counts as distant once even its unloaded round trip takes this long, which queueing cannot explain.
  */
-const BECAME_DISTANT_MS = 275
+const BECAME_DISTANT_ROUND_TRIP_MS = 275
 /** For how many batches a quick batch is evidence of the store's capacity, and up to what multiple of its load. */
-const RECENT_BATCHES = 8
-const MAX_PROVEN_FACTOR = 4
+const RECENT_BATCH_COUNT = 8
+const MAX_LOAD_EXTRAPOLATION_FACTOR = 4
 
 export class StoreLimit {
   operations: number = FIRST_LIMIT
@@ -34,7 +34,7 @@ export class StoreLimit {
   #addedMs = 0
   #previous = { load: 0, ms: 0 }
   /** The store's round trip without queueing: that of the latest batch not slowed by load, or a quicker one since. */
-  #distanceMs = Infinity
+  #unloadedRoundTripMs = Infinity
   /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
   readonly #measuredCapacities: number[] = []
   /** A load that the store has been shown to handle. It overrides lower estimates from the averages. */
@@ -59,17 +59,18 @@ export class StoreLimit {
     const isFlat = load >= 2 * previous.load && Math.abs(ms - previous.ms) <= WEIGHT * ms
     if (ms < this.#roundTripMs || load === 1 || isFlat) this.#roundTripMs = ms
     this.#shortestMs = Math.min(this.#shortestMs, ms)
-    this.#distanceMs = load === 1 || isFlat ? ms : Math.min(this.#distanceMs, ms)
-    const isDistant = this.#shortestMs >= DISTANT_MS || this.#distanceMs >= BECAME_DISTANT_MS
-    this.#safeLoad = isDistant ? this.#safeLoadAfter(load, longestMs) : 0
+    this.#unloadedRoundTripMs = load === 1 || isFlat ? ms : Math.min(this.#unloadedRoundTripMs, ms)
+    const isDistant =
+      this.#shortestMs >= DISTANT_STORE_ROUND_TRIP_MS || this.#unloadedRoundTripMs >= BECAME_DISTANT_ROUND_TRIP_MS
+    this.#safeLoad = isDistant ? this.#recordBatchAndEstimateSafeLoad(load, longestMs) : 0
     this.#load += WEIGHT * (load - this.#load)
     this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)
     const grown = Math.max(this.operations, 2 * size)
     this.operations = Math.max(1, Math.min(grown, this.fitting()))
   }
-  #safeLoadAfter(load: number, longestMs: number): number {
-    const proven = load * Math.min(MAX_PROVEN_FACTOR, QUEUE_MS / (longestMs - this.#distanceMs))
-    if (this.#measuredCapacities.push(proven) > RECENT_BATCHES) this.#measuredCapacities.shift()
+  #recordBatchAndEstimateSafeLoad(load: number, longestMs: number): number {
+    const proven = load * Math.min(MAX_LOAD_EXTRAPOLATION_FACTOR, QUEUE_MS / (longestMs - this.#unloadedRoundTripMs))
+    if (this.#measuredCapacities.push(proven) > RECENT_BATCH_COUNT) this.#measuredCapacities.shift()
     return Math.max(FIRST_LIMIT, ...this.#measuredCapacities)
   }
   /** Work has waited for `ms` while the store had none, so it needs less of the store than was measured. */

@@ -17,7 +17,7 @@ export class SchemaCheck {
   readonly #owner: StateOwner
   readonly #state: StoredState
   /** The JSON that was last validated against the state's schema, and the reason if it was invalid. */
-  #verdict: { readonly part: JsonText; readonly misfit: string | undefined } | undefined = undefined
+  #lastValidation: { readonly part: JsonText; readonly misfit: string | undefined } | undefined = undefined
 
   constructor(schema: Schema, path: FieldPath, owner: StateOwner, state: StoredState) {
     this.#schema = schema
@@ -29,8 +29,8 @@ export class SchemaCheck {
   /** Calls `run`, and passes on its result or error once the schema has validated the resulting state. */
   after(run: () => unknown): unknown {
     const judged = (end: () => unknown): unknown => {
-      const text = this.#state.changedText()
-      const judging = text === undefined ? undefined : this.#judge(text)
+      const text = this.#state.changedStateJson()
+      const judging = text === undefined ? undefined : this.#validateState(text)
       return judging === undefined ? end() : judging.then(end)
     }
     const rethrow = (error: unknown): unknown =>
@@ -51,23 +51,23 @@ export class SchemaCheck {
   /**
    * Throws InvalidCall if the state violates its schema. For a change outside a turn, an async schema only logs that.
    */
-  refuseMisfit(text: JsonText): void {
+  throwIfStateInvalid(text: JsonText): void {
     const { id, cell, thread } = this.#owner
     const problem = (): string | undefined =>
-      this.#verdict!.misfit && `the new state of ${id} does not fit its schema (${this.#verdict!.misfit})`
-    const judging = this.#judge(text)
+      this.#lastValidation!.misfit && `the new state of ${id} does not fit its schema (${this.#lastValidation!.misfit})`
+    const judging = this.#validateState(text)
     if (judging === undefined && problem() !== undefined)
       throw new InvalidCall(`${problem()}, so the turn is rolled back`, { actor: id })
     const advice = 'It was changed outside a turn, so it is stored, and the key will not wake with it'
     void judging?.then(() => problem() && thread.core.log(cell!, 'error', `${problem()}. ${advice}`, undefined))
   }
 
-  /** Validates the state against its schema and sets `#verdict`. Returns a promise if the schema is asynchronous. */
-  #judge(text: JsonText): Promise<void> | undefined {
+  /** Validates the state against its schema and sets `#lastValidation`. Returns a promise if the schema is asynchronous. */
+  #validateState(text: JsonText): Promise<void> | undefined {
     const { refs } = this.#owner
     const part = this.#path.length === 0 ? text : encode(valueAt(decode(text, refs), this.#path), refs)
-    if (part === this.#verdict?.part) return undefined
-    const note = (misfit: string | undefined): undefined => void (this.#verdict = { part, misfit })
+    if (part === this.#lastValidation?.part) return undefined
+    const note = (misfit: string | undefined): undefined => void (this.#lastValidation = { part, misfit })
     const misfit = misfitOf(this.#schema, decode(part, refs))
     return misfit instanceof Promise ? misfit.then(note) : note(misfit)
   }

@@ -12,20 +12,22 @@ import { type FieldPath, isRecord, valueAt } from '../../core/values/fields.ts'
 import { formatKey } from '../../core/values/sendable.ts'
 import { NotStorable } from '../../store/errors.ts'
 
-const REBUILD = 'keep plain data there, or give the behavior snapshot and restore'
+const UNSTORABLE_STATE_ADVICE = 'keep plain data there, or give the behavior snapshot and restore'
 
 /** Records where a behavior's initial state has getters, and objects without a prototype. */
 export class StateTemplate {
   readonly #behavior: BehaviorValue
-  #getters: readonly FieldPath[] = []
-  #bare: readonly FieldPath[] = []
+  #getterPaths: readonly FieldPath[] = []
+  #nullPrototypePaths: readonly FieldPath[] = []
 
   constructor(behavior: BehaviorValue, newState: InitialStateFactory) {
     this.#behavior = behavior
     try {
       const survey = new StateSurvey(behavior, newState())
-      this.#getters = survey.getters.flatMap(([holder, name]) => orNone(survey.fieldPathOf(holder)?.concat(name)))
-      this.#bare = survey.bare.flatMap(object => orNone(survey.fieldPathOf(object)))
+      this.#getterPaths = survey.getters.flatMap(([holder, name]) =>
+        pathAsList(survey.fieldPathOf(holder)?.concat(name)),
+      )
+      this.#nullPrototypePaths = survey.bare.flatMap(object => pathAsList(survey.fieldPathOf(object)))
     } catch {
       // Ignore a `state()` that throws or cannot be stored: it fails only new keys, and stored keys must still load.
     }
@@ -33,10 +35,10 @@ export class StateTemplate {
 
   /** Restores the getters and null prototypes of a state that was loaded from JSON. Returns that state. */
   applyTo(state: unknown, newState: InitialStateFactory): unknown {
-    if (this.#getters.length + this.#bare.length === 0) return state
-    const bare = this.#bare.map(path => valueAt(state, path)).filter(isRecord)
+    if (this.#getterPaths.length + this.#nullPrototypePaths.length === 0) return state
+    const bare = this.#nullPrototypePaths.map(path => valueAt(state, path)).filter(isRecord)
     return restoreStateShape(
-      { bare, ...(this.#getters.length > 0 && { getters: this.#getters }) },
+      { bare, ...(this.#getterPaths.length > 0 && { getters: this.#getterPaths }) },
       () => state,
       newState,
     )
@@ -46,34 +48,35 @@ export class StateTemplate {
   check(state: unknown, newState: InitialStateFactory): void {
     try {
       const survey = new StateSurvey(this.#behavior, state)
-      if (survey.getters.length + this.#getters.length > 0) this.#checkGetters(state, survey, newState)
-      if (survey.bare.length + this.#bare.length > 0) this.#checkNullPrototypes(state, survey)
+      if (survey.getters.length + this.#getterPaths.length > 0) this.#checkGetters(state, survey, newState)
+      if (survey.bare.length + this.#nullPrototypePaths.length > 0) this.#checkNullPrototypes(state, survey)
       if (survey.refs.length + survey.repeats.length > 0) checkRepeatedObjects(survey)
     } catch (error) {
-      throw error instanceof NotSendable ? unstorable(error.path, error.what, REBUILD) : error
+      throw error instanceof NotSendable ? notStorableError(error.path, error.what, UNSTORABLE_STATE_ADVICE) : error
     }
   }
   #checkGetters(state: unknown, survey: StateSurvey, newState: InitialStateFactory): void {
-    const known = new Set(this.#getters.map(textOf))
-    const extra = getterPathsOf(survey, newState()).find(path => !known.has(textOf(path)))
-    if (extra !== undefined) throw new NotSendable(textOf(extra), 'a getter that state() does not define for each key')
-    for (const path of this.#getters) {
+    const known = new Set(this.#getterPaths.map(formatPath))
+    const extra = getterPathsOf(survey, newState()).find(path => !known.has(formatPath(path)))
+    if (extra !== undefined)
+      throw new NotSendable(formatPath(extra), 'a getter that state() does not define for each key')
+    for (const path of this.#getterPaths) {
       if (!isRecord(valueAt(state, path.slice(0, -1))) || getterAt(state, path) !== undefined) continue
       const advice = 'change the fields of its object, as a spread turns a getter into its value'
-      throw unstorable(textOf(path), 'no longer the getter that state() defines', advice)
+      throw notStorableError(formatPath(path), 'no longer the getter that state() defines', advice)
     }
   }
   #checkNullPrototypes(state: unknown, survey: StateSurvey): void {
-    const expected = new Map(this.#bare.map(path => [valueAt(state, path), path]))
+    const expected = new Map(this.#nullPrototypePaths.map(path => [valueAt(state, path), path]))
     const extra = survey.bare.find(object => !expected.has(object))
     if (extra !== undefined) {
       const advice = 'use a Map, or make it an ordinary object with { ...value }'
-      throw unstorable(survey.pathOf(extra), 'an object without a prototype', advice)
+      throw notStorableError(survey.pathOf(extra), 'an object without a prototype', advice)
     }
     for (const [object, path] of expected) {
       if (!isRecord(object) || Object.getPrototypeOf(object) === null) continue
       const what = 'an ordinary object where state() has one without a prototype'
-      throw unstorable(textOf(path), what, 'write { __proto__: null, ...value }')
+      throw notStorableError(formatPath(path), what, 'write { __proto__: null, ...value }')
     }
   }
 }
@@ -83,12 +86,12 @@ function checkRepeatedObjects(survey: StateSurvey): void {
   const ref = survey.refs.find(one => plainOptionsOf(one) !== undefined || one.limits!.signal !== undefined)
   if (ref !== undefined) {
     const advice = 'keep the plain ref, and call with() where you use it'
-    throw unstorable(survey.pathOf(ref), 'a ref with the options of with()', advice)
+    throw notStorableError(survey.pathOf(ref), 'a ref with the options of with()', advice)
   }
   const repeat = survey.repeats.find(([object]) => isMutable(object))
   if (repeat === undefined) return
   const advice = 'keep it in one place and its id in the other, or store a copy that structuredClone has made'
-  throw unstorable(survey.pathOf(...repeat), `the same object as state${survey.pathOf(repeat[0])}`, advice)
+  throw notStorableError(survey.pathOf(...repeat), `the same object as state${survey.pathOf(repeat[0])}`, advice)
 }
 
 /** False for Dates and class instances, which may repeat in a state, as in `{ createdAt: now, updatedAt: now }`. */
@@ -97,7 +100,7 @@ function isMutable(value: unknown): boolean {
   return value instanceof Map || value instanceof Set || ArrayBuffer.isView(value)
 }
 
-const unstorable = (path: string, what: string, advice: string): NotStorable =>
+const notStorableError = (path: string, what: string, advice: string): NotStorable =>
   new NotStorable('state', path, `${what} (${advice})`)
-const textOf = (path: FieldPath): string => path.map(formatKey).join('')
-const orNone = (path: FieldPath | undefined): FieldPath[] => (path === undefined ? [] : [path])
+const formatPath = (path: FieldPath): string => path.map(formatKey).join('')
+const pathAsList = (path: FieldPath | undefined): FieldPath[] => (path === undefined ? [] : [path])

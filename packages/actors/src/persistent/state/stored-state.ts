@@ -49,7 +49,7 @@ export type StateOwner = Pick<
 > & { readonly cell?: Cell }
 
 /** For each behavior: where its initial state has getters and null prototypes. The first key's state serves for all. */
-const templates = new WeakMap<BehaviorValue, StateTemplate>()
+const templateByBehavior = new WeakMap<BehaviorValue, StateTemplate>()
 
 export class StoredState {
   readonly #owner: StateOwner
@@ -257,8 +257,9 @@ export class StoredState {
     this.#absent = new AbsentFields(known.fields)
     const host = this.#owner.cell?.loaded!.behavior[persistence]
     if (host !== undefined && host.usersBehavior() === undefined) return
-    this.#template = templates.get(this.#behavior) ?? new StateTemplate(this.#behavior, () => first ?? this.#newState())
-    templates.set(this.#behavior, this.#template)
+    this.#template =
+      templateByBehavior.get(this.#behavior) ?? new StateTemplate(this.#behavior, () => first ?? this.#newState())
+    templateByBehavior.set(this.#behavior, this.#template)
   }
   #defaultFields(fresh: unknown): Fields {
     try {
@@ -274,7 +275,7 @@ export class StoredState {
   }
 
   /** Returns the state's JSON if a transaction has changed the state, after checking that it can be stored. */
-  changedText(): JsonText | undefined {
+  changedStateJson(): JsonText | undefined {
     const text = this.currentText()
     return text === this.#text ? undefined : text
   }
@@ -310,7 +311,7 @@ export class StoredState {
     const version = columns?.version ?? this.#behavior.version
     const isOutdated = this.#version === undefined ? changes.needsState : this.#version !== version
     if (text === this.#text && !isOutdated && !this.isMigrated) return
-    this.schemaCheck?.refuseMisfit(text)
+    this.schemaCheck?.throwIfStateInvalid(text)
     const index = this.#indexer && this.#indexed(this.#indexer)
     this.#absent?.save(plain, changes)
     this.isMigrated = false
