@@ -17,7 +17,7 @@ import type { Home } from './home.ts'
 import { keyToWire } from './moves/lookup.ts'
 
 /** How long after a sender throws the channel stays usable, so that a callback can close it or start another sender. */
-const CALLBACK_GRACE_MS = 20
+const SENDER_FAILURE_GRACE_MS = 20
 
 export interface SenderFailure {
   readonly error: PackedError
@@ -28,7 +28,7 @@ export interface SenderFailure {
 }
 export type SenderEvent = Omit<SenderFailure, 'phase'> | 'started' | 'sent' | 'ended' | 'none left' | 'was a reader'
 
-export function failureAfter(failure: SenderFailure | undefined, event: SenderEvent): SenderFailure | undefined {
+export function nextSenderFailure(failure: SenderFailure | undefined, event: SenderEvent): SenderFailure | undefined {
   if (typeof event === 'object') {
     const keepsFirst = failure !== undefined && failure.phase !== 'replaced' && !failure.mayBeReader
     return keepsFirst ? failure : { ...event, phase: 'pending' }
@@ -39,7 +39,7 @@ export function failureAfter(failure: SenderFailure | undefined, event: SenderEv
   return event === 'sent' && failure.phase === 'pending' ? failure : undefined
 }
 /** Reports a change among a channel's senders to its owning thread. Before any sender fails, only a throw counts. */
-function report(chan: Chan, senderEvent: SenderEvent): void {
+function reportSenderEvent(chan: Chan, senderEvent: SenderEvent): void {
   const { core, proxy, stream } = chan
   if (typeof senderEvent === 'string' && stream?.status.senderFailure === undefined) return
   if (chan.closed || stream?.isProduced === true || core.channels.closed !== undefined) return
@@ -47,7 +47,7 @@ function report(chan: Chan, senderEvent: SenderEvent): void {
     chan.ensureStream().report({ senderEvent })
 }
 export function reportFailedSender(chan: Chan, error: unknown, mayBeReader = false): void {
-  if (!chan.closed) report(chan, { error: chan.ensureStream().packed(error), mayBeReader })
+  if (!chan.closed) reportSenderEvent(chan, { error: chan.ensureStream().packed(error), mayBeReader })
 }
 
 // ── one thread's goroutines ────────────────────────────────────────────────────────────────────────────────────
@@ -55,7 +55,7 @@ export function reportFailedSender(chan: Chan, error: unknown, mayBeReader = fal
 /** The channels on which a goroutine can send through its arguments, each with whether it could also receive. */
 export type GivenChannels = Map<Chan, boolean>
 
-export interface GivenSender {
+export interface GoroutineSender {
   /**
    * How the goroutine uses the channel. `undecided`: it has both ends, and has used neither. Receiving makes it a
    * reader.
@@ -68,21 +68,21 @@ export interface GivenSender {
 }
 
 /** Registers a goroutine under `key` as a sender of its channels. Returns the function to call when it has ended. */
-export function addSender(
+export function registerGoroutineSender(
   channels: GivenChannels,
   key: object,
-  kind: GivenSender['kind'],
-  id: GivenSender['id'] = () => '',
+  kind: GoroutineSender['kind'],
+  id: GoroutineSender['id'] = () => '',
 ): () => void {
   for (const [chan, isWhole] of channels)
     (chan.givenSenders ??= new Map()).set(key, { role: isWhole ? 'undecided' : 'sender', kind, id })
   return () => {
-    for (const chan of channels.keys()) if (chan.givenSenders!.delete(key)) report(chan, 'ended')
+    for (const chan of channels.keys()) if (chan.givenSenders!.delete(key)) reportSenderEvent(chan, 'ended')
   }
 }
 /** Clears the sender failure of these channels, as a new goroutine may replace the one that has thrown. */
-export function noteStart(channels: GivenChannels): void {
-  for (const chan of channels.keys()) report(chan, 'started')
+export function reportSenderStarted(channels: GivenChannels): void {
+  for (const chan of channels.keys()) reportSenderEvent(chan, 'started')
 }
 /** Reports to a goroutine's channels that it has thrown. `cell` is undefined if it ran on another thread. */
 export function failSenders(channels: GivenChannels, cell: Cell | undefined, error: unknown): void {
@@ -94,19 +94,19 @@ export function failSenders(channels: GivenChannels, cell: Cell | undefined, err
 
 /** Records that `owner` sends on the channel. Call it at an end's first send, and at each while a sender has failed. */
 export function noteSend(chan: Chan, owner: Cell | undefined): true {
-  if (owner === undefined || !decideChannelRole(chan, owner, 'sender')) chan.hasOtherSender = true
-  if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') report(chan, 'sent')
+  if (owner === undefined || !recordChannelRole(chan, owner, 'sender')) chan.hasOtherSender = true
+  if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') reportSenderEvent(chan, 'sent')
   return true
 }
 /** Records that `owner` receives from the channel. Call it at the first receive through a two-way `Channel`. */
 export function noteReceive(chan: Chan, owner: Cell | undefined): true {
-  if (owner !== undefined && decideChannelRole(chan, owner, 'reader')) report(chan, 'ended')
+  if (owner !== undefined && recordChannelRole(chan, owner, 'reader')) reportSenderEvent(chan, 'ended')
   return true
 }
 /**
  * Records that `owner` sends on or reads the channel. Returns false if it is no goroutine that was given the channel.
  */
-function decideChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
+function recordChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
   const given = givenSenders?.get(owner)
   if (given === undefined) return false
   const supervised = owner.extra!.run!.supervised
@@ -119,50 +119,54 @@ function decideChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' |
 // ── how the owning thread finds the remaining senders ──────────────────────────────────────────────────────────
 
 /** A thread's report of a channel's senders. The lists hold goroutine ids. `hasOther`: unlisted code has sent. */
-type Senders = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
-const MAY_HAVE_SENDER: Senders = [true, [], [], false]
+type SenderReport = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
+const ASSUMED_SENDER_REPORT: SenderReport = [true, [], [], false]
 
-export const sendersByKey = ({ entries }: Channels, key: ChannelKey): Senders => sendersOf(entries.get(key)?.known)
+export const sendersByKey = ({ entries }: Channels, key: ChannelKey): SenderReport =>
+  senderReportOf(entries.get(key)?.known)
 
-function sendersOf(chan: Chan | undefined): Senders {
+function senderReportOf(chan: Chan | undefined): SenderReport {
   // A goroutine's mailbox may always have a sender, as each copy of its task can send to it.
-  if (chan?.isMailbox === true) return MAY_HAVE_SENDER
+  if (chan?.isMailbox === true) return ASSUMED_SENDER_REPORT
   const [elsewhere, readers]: [string[], string[]] = [[], []]
   for (const { role, kind, id } of chan?.givenSenders?.values() ?? []) {
-    if (role === 'sender' || (role === 'undecided' && kind === 'here')) return MAY_HAVE_SENDER
+    if (role === 'sender' || (role === 'undecided' && kind === 'here')) return ASSUMED_SENDER_REPORT
     if (kind !== 'supervised') (kind === 'here' ? readers : elsewhere).push(id())
   }
   return [false, elsewhere, readers, chan?.hasOtherSender === true]
 }
-async function askForSenders({ core, chan }: Home, thread: number): Promise<Senders> {
-  if (thread === core.platform.thread) return sendersOf(chan)
-  if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return MAY_HAVE_SENDER
+async function askForSenders({ core, chan }: Home, thread: number): Promise<SenderReport> {
+  if (thread === core.platform.thread) return senderReportOf(chan)
+  if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return ASSUMED_SENDER_REPORT
   // If the asked thread is lost, assume that it has a sender. The channel's owner then asks the other threads again.
-  return (await core.calls.ask(thread, 'channelSenders', keyToWire(chan.key!)).catch(() => MAY_HAVE_SENDER)) as Senders
+  return (await core.calls
+    .ask(thread, 'channelSenders', keyToWire(chan.key!))
+    .catch(() => ASSUMED_SENDER_REPORT)) as SenderReport
 }
 
 /** The channel homes that are polling other threads for senders, with whether the answers are outdated already. */
-const checks = new WeakMap<Home, { isStale: boolean }>()
+const runningSenderChecks = new WeakMap<Home, { isStale: boolean }>()
 
 /** Fails a channel for good if a sender has thrown and none is left. Call it whenever the senders or peers change. */
-export async function checkSenders(home: Home): Promise<void> {
-  const running = checks.get(home)
+export async function failChannelIfNoSenderLeft(home: Home): Promise<void> {
+  const running = runningSenderChecks.get(home)
   if (running !== undefined) return void (running.isStale = true)
   const { chan, core } = home
   const isOpen = (): boolean => chan.home === home && (chan.stream!.status.senderFailure?.phase ?? 'final') !== 'final'
   const check = { isStale: true }
-  let answers: Senders[] = []
-  checks.set(home, check)
+  let answers: SenderReport[] = []
+  runningSenderChecks.set(home, check)
   while (check.isStale && isOpen()) {
     check.isStale = false
-    await core.sleep(CALLBACK_GRACE_MS)
+    await core.sleep(SENDER_FAILURE_GRACE_MS)
     const threads = [core.platform.thread, ...(home.peers?.all.map(({ thread }) => thread) ?? [])]
     answers = await Promise.all(threads.map(thread => askForSenders(home, thread)))
   }
-  checks.delete(home)
+  runningSenderChecks.delete(home)
   if (!isOpen()) return
   const readers = new Set(answers.flatMap(answer => answer[2]))
-  if (chan.stream!.status.senderFailure!.mayBeReader && answers.some(answer => answer[3])) report(chan, 'was a reader')
+  if (chan.stream!.status.senderFailure!.mayBeReader && answers.some(answer => answer[3]))
+    reportSenderEvent(chan, 'was a reader')
   else if (answers.every(([hasSender, elsewhere]) => !hasSender && elsewhere.every(id => readers.has(id))))
-    report(chan, 'none left')
+    reportSenderEvent(chan, 'none left')
 }

@@ -21,7 +21,7 @@ export class LocalWay implements Way<Wait> {
     const chan = this.#chan
     if (this.#home.state !== 'open' || chan.isClosing) throw closedError(chan.id, 'send')
     const held = hold(chan.core, value)
-    return this.#place(held, 'send') ? NOTHING : held
+    return this.#sendHeldValue(held, 'send') ? NOTHING : held
   }
   offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean {
     const home = this.#home
@@ -30,12 +30,12 @@ export class LocalWay implements Way<Wait> {
     if (key !== undefined && owner !== undefined) recordSentTo(core.channels, owner, key)
     home.preview?.interrupt()
     if (call === 'trySend') home.room?.gauge?.markPolled()
-    if (!home.blocked) return this.#place(offer(core, value), call)
+    if (!home.blocked) return this.#sendHeldValue(offer(core, value), call)
     home.peers?.revoke()
     return false
   }
   /** Sends a value without waiting. Checks again that the channel is open, as copying the value may have run user code. */
-  #place(held: HeldValue, call: SendCall): boolean {
+  #sendHeldValue(held: HeldValue, call: SendCall): boolean {
     const chan = this.#chan
     const home = this.#home
     // For a channel that no other thread knows, the local state is enough to tell that it is open.

@@ -17,11 +17,11 @@ export interface PipelineRules {
   /** Runs a select that must first drain earlier pipeline stages. Undefined for any other; the caller runs that. */
   select(cases: Cases, signal: AbortSignal): Promise<object> | undefined
   /** Called when a `for await` loop over a channel starts with an AbortSignal. */
-  noteLoop(chan: Chan, reader: Cell | undefined, signal: AbortSignal): void
-  mayConnectStages(chan: Chan, reader: Cell | undefined): boolean
-  isEndRequest(signal: AbortSignal, reader: Cell | undefined): boolean
+  onSignalledLoopStart(chan: Chan, reader: Cell | undefined, signal: AbortSignal): void
+  isPossiblePipelineChannel(chan: Chan, reader: Cell | undefined): boolean
+  isAbortedByEndRequest(signal: AbortSignal, reader: Cell | undefined): boolean
   /** Notes that an aborted loop has given prefetched values back to the channel. */
-  noteReturned(chan: Chan, count: number): void
+  onPrefetchReturned(chan: Chan, count: number): void
 }
 
 export interface ChannelThread extends ValueThread {

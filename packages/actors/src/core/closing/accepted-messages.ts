@@ -21,8 +21,8 @@ import type { ClosingThread } from './thread.ts'
 import { roleOf } from '../supervision/work-rules.ts'
 
 /** How long a shutdown waits for an overdue turn after the `stopping` hooks, as a hook may have unblocked it. */
-const LAST_CHANCE_MS = 500
-const NODE_POLL_MS = 100
+const OVERDUE_TURN_GRACE_MS = 500
+const NODE_POLL_INTERVAL_MS = 100
 
 /** True if the actor has no work at all. Unlike `isBusy`, this counts goroutines, timers and internal actors too. */
 function isIdle(cell: Cell): boolean {
@@ -31,7 +31,7 @@ function isIdle(cell: Cell): boolean {
   return !mailbox?.count && openTurns(cell).length === 0 && !isBusy(cell)
 }
 
-export class AcceptedMessages {
+export class ShutdownMessageDrain {
   readonly #core: ClosingThread
   /** The actors that have not yet handled their messages from before the close, or have stopped before that. */
   readonly #actorsWithBacklog = new Set<Cell>()
@@ -86,7 +86,7 @@ export class AcceptedMessages {
       this.#actorsWithBacklog.add(cell)
       await MailboxDrain.of(cell).handled()
       if (this.#core.phase.isStopping || this.#core.phase.isRetired || !this.#actorsWithBacklog.delete(cell)) return
-      this.#core.closeStages.onOwedMessageTaken()
+      this.#core.closeStages.onDrainProgress()
     }
     await Promise.all(busy.map(handle))
     return busy
@@ -122,7 +122,8 @@ export class AcceptedMessages {
       !this.#silentThreads.has(thread) && !stalls.isBlocked(thread) && nodes.infoOf(thread)?.state !== 'suspect'
     const deliverTo = async (thread: number): Promise<void> => {
       const flushed = handoffs.senders.flushed(thread).then(() => true)
-      while (answers(thread) && platform.now() < until) if (await withTimeout(this.#core, NODE_POLL_MS, flushed)) return
+      while (answers(thread) && platform.now() < until)
+        if (await withTimeout(this.#core, NODE_POLL_INTERVAL_MS, flushed)) return
       this.#silentThreads.add(thread)
     }
     await Promise.all(nodes.met.filter(answers).map(deliverTo))
@@ -130,19 +131,19 @@ export class AcceptedMessages {
 
   /** Schedules the end of turns that have outlasted their shutdown grace period, in the actors `isDue` selects. */
   endOverdueTurns(isDue: (cell: Cell) => boolean = () => true): void {
-    const dueSince = this.#core.platform.now() - CLOSE_GRACE_MS + LAST_CHANCE_MS
+    const dueSince = this.#core.platform.now() - CLOSE_GRACE_MS + OVERDUE_TURN_GRACE_MS
     const turns = [...this.#turnOpenSince].filter(
       ([turn, since]) => since <= dueSince && !turn.ended && isDue(turn.cell),
     )
     if (turns.length === 0) return
-    this.#core.later(LAST_CHANCE_MS, () => {
+    this.#core.later(OVERDUE_TURN_GRACE_MS, () => {
       for (const [{ cell, ended }] of turns)
         if (!ended && cell.status === 'running' && !isRouter(cell)) beginStopping(cell, 'stopped', undefined)
     })
   }
 
   /** Returns and forgets the actors that have left messages from before the close unhandled, each with their count. */
-  takeUnhandled(): [Cell, number][] {
+  takeActorsWithUnhandledMessages(): [Cell, number][] {
     const left = Array.from(this.#actorsWithBacklog, (cell): [Cell, number] => [cell, cell.extra!.owed!.unhandled])
     this.#actorsWithBacklog.clear()
     return left.filter(([, count]) => count > 0)

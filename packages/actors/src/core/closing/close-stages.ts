@@ -12,8 +12,8 @@ import { inMessage } from '../actors/display-names.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { resourcesOf } from '../resources.ts'
-import { AcceptedMessages } from './accepted-messages.ts'
-import { type Dropped, DroppedMessages } from './dropped-messages.ts'
+import { ShutdownMessageDrain } from './accepted-messages.ts'
+import { type DroppedWorkCounts, DroppedMessages } from './dropped-messages.ts'
 import { actorAndDescendants } from '../supervision/orderly-stop.ts'
 import { askGoroutineToEnd, cutGoroutine } from '../supervision/cuts.ts'
 import { emptyThread, type Round } from '../supervision/emptying.ts'
@@ -93,7 +93,11 @@ export type CloseRequest =
 /** A thread's reply to the shutdown stage `finish`, once all its actors have stopped. */
 export type Finished = { readonly hasResources: boolean; readonly hasDropped: boolean }
 /** A thread's reply to the shutdown stage `dropped`: the messages and work that it has left undone. */
-export type Leftovers = [dropped: Dropped, unhandled: [actor: CutOff, messages: number][], hasCutTell: boolean]
+export type Leftovers = [
+  dropped: DroppedWorkCounts,
+  unhandled: [actor: CutOff, messages: number][],
+  hasCutTell: boolean,
+]
 
 export class CloseStages {
   readonly #core: ClosingThread
@@ -119,21 +123,21 @@ export class CloseStages {
   /** True once the close has asked supervised goroutines to end, from the stage `services` on. */
   endsJobs = false
   /** True until the shutdown stage `jobs`. Job goroutines run on until then, as queued messages may start more. */
-  #sparesJobs = true
+  #mayJobsKeepRunning = true
   hasCutWork = false
   /**
    * True while a shutdown assumes that this thread is idle. Timers are paused then, as nobody would await their work.
    */
-  holdsTimers = false
+  areTimersPaused = false
   readonly recalls: RecalledServices
   readonly dropped: DroppedMessages
-  readonly accepted: AcceptedMessages
+  readonly accepted: ShutdownMessageDrain
 
   constructor(core: ClosingThread) {
     this.#core = core
     this.recalls = new RecalledServices(core)
     this.dropped = new DroppedMessages(core)
-    this.accepted = new AcceptedMessages(core)
+    this.accepted = new ShutdownMessageDrain(core)
   }
 
   // ── what the life cycle reports ───────────────────────────────────────────────────────────────────────────────
@@ -143,7 +147,7 @@ export class CloseStages {
     return this.#hooked.size + this.#shielded.size + this.#jobs.size
   }
   /** Counts a message that a stopping actor has taken as progress of the shutdown, until the `stopping` hooks begin. */
-  onOwedMessageTaken(): void {
+  onDrainProgress(): void {
     if (!this.#core.phase.isStopping) this.#progress++
   }
   trackJob(cell: Cell, isRunning: boolean): void {
@@ -187,7 +191,7 @@ export class CloseStages {
   }
   /** True if the shutdown wants supervised goroutines of this kind to end, and not to be restarted. */
   ends(kind: 'job' | 'service' | undefined): boolean {
-    return this.endsJobs && !(kind === 'job' && this.#sparesJobs)
+    return this.endsJobs && !(kind === 'job' && this.#mayJobsKeepRunning)
   }
   skipsHook(cell: Cell): boolean {
     return this.#skipped.has(cell)
@@ -205,9 +209,9 @@ export class CloseStages {
   run(request: CloseRequest): unknown {
     switch (request.stage) {
       case 'idle':
-        return this.#idleMark(request.threads)
+        return this.#idleTokenAfterFlush(request.threads)
       case 'messages':
-        this.holdsTimers = false
+        this.areTimersPaused = false
         return this.accepted[request.step]()
       case 'deliver':
         return this.accepted.deliver(request.withinMs)
@@ -233,7 +237,7 @@ export class CloseStages {
       case 'stop':
         return this.#stop(request.rank, request.graceMs)
       case 'flush':
-        this.holdsTimers = false
+        this.areTimersPaused = false
         return this.#flush(request.threads)
       case 'settle':
         return this.#messages?.handled(new Set(request.senders))
@@ -250,15 +254,15 @@ export class CloseStages {
     }
   }
 
-  async #idleMark(threads: readonly number[]): Promise<string | undefined> {
+  async #idleTokenAfterFlush(threads: readonly number[]): Promise<string | undefined> {
     const mark = this.accepted.idleMark
-    this.holdsTimers = mark !== undefined
+    this.areTimersPaused = mark !== undefined
     if (mark !== undefined) await this.#flush(threads)
     return mark
   }
 
   #unfinishedWork(): Leftovers {
-    const unhandled = this.accepted.takeUnhandled()
+    const unhandled = this.accepted.takeActorsWithUnhandledMessages()
     const { dropped } = this
     return [dropped.take(), unhandled.map(([cell, count]) => [describe(cell, 'unhandled'), count]), dropped.hasCutTell]
   }
@@ -280,8 +284,8 @@ export class CloseStages {
   async #finishJobs({ until, movedUntil = Infinity, signallessUntil = Infinity }: JobLimits): Promise<boolean> {
     const { directory, platform } = this.#core
     this.#endServices()
-    if (this.#sparesJobs) for (const { extra } of directory) extra?.supervisor?.hold('job')
-    this.#sparesJobs = false
+    if (this.#mayJobsKeepRunning) for (const { extra } of directory) extra?.supervisor?.hold('job')
+    this.#mayJobsKeepRunning = false
     let hadJobs = false
     const isAwaited = ({ extra }: Cell): boolean => {
       const { successor, supervised, hasSignal } = extra!.run!

@@ -14,13 +14,13 @@ import { traitsOf } from '../behaviors/traits.ts'
 import type { ClosingThread } from './thread.ts'
 
 /** How much work a stop or shutdown has dropped, by kind and by a description such as `to journal.write`. */
-export type Dropped = [kind: 'message' | 'pending pipe' | 'running turn', where: string, count: number][]
+export type DroppedWorkCounts = [kind: 'message' | 'pending pipe' | 'running turn', where: string, count: number][]
 
-const MAX_LISTED = 10
+const MAX_LOGGED_DROP_ENTRIES = 10
 
 export class DroppedMessages {
   readonly #core: ClosingThread
-  readonly #counts = new Map<string, Dropped[number]>()
+  readonly #counts = new Map<string, DroppedWorkCounts[number]>()
   /** True if a shutdown has interrupted the handler of a tell that was sent before the shutdown. */
   hasCutTell = false
 
@@ -34,7 +34,8 @@ export class DroppedMessages {
     const traits = traitsOf(to.protocol)
     const isInternal =
       method.startsWith('~') || traits?.expendable?.includes(method) || (traits?.internal && !traits.router)
-    if (!isInternal && this.#isCounted(to.present as Cell | undefined)) this.#add('message', nameOf(to, method))
+    if (!isInternal && this.#isCounted(to.present as Cell | undefined))
+      this.#add('message', describeHandler(to, method))
   }
   /** Counts the pending pipes and running turns that a stopping actor abandons. */
   onStopping(cell: Cell): void {
@@ -42,13 +43,13 @@ export class DroppedMessages {
     extra?.owed?.onStopping()
     if (!this.#isCounted(cell) || !mustDrainBeforeStop(cell) || isRouter(cell) || managesOwnWork(cell)) return
     if (this.#isClosing && extra?.owed?.hasRunningTell) this.hasCutTell = true
-    for (const { method } of extra?.pipes?.values() ?? []) this.#add('pending pipe', nameOf(address, method))
+    for (const { method } of extra?.pipes?.values() ?? []) this.#add('pending pipe', describeHandler(address, method))
     for (const { head, method, after } of openTurns(cell))
-      if ((head & ASKED) === 0 && after === undefined) this.#add('running turn', nameOf(address, method.name))
+      if ((head & ASKED) === 0 && after === undefined) this.#add('running turn', describeHandler(address, method.name))
     for (const queue of [extra?.systemQueue, extra?.interleavedSystemQueue])
       for (const head of queue?.heads() ?? [])
         if ((head & TIMED) === 0)
-          this.#add('message', nameOf(address, cell.core.platform.methods.text(head >> METHOD_SHIFT)))
+          this.#add('message', describeHandler(address, cell.core.platform.methods.text(head >> METHOD_SHIFT)))
   }
 
   get isEmpty(): boolean {
@@ -60,32 +61,35 @@ export class DroppedMessages {
   #isCounted(cell: Cell | undefined): boolean {
     return this.#isClosing || cell?.extra?.owed !== undefined
   }
-  #add(kind: Dropped[number][0], where: string): void {
+  #add(kind: DroppedWorkCounts[number][0], where: string): void {
     if (this.#counts.size === 0 && !this.#isClosing)
       void Promise.resolve().then(() => logDropped(this.#core, 'stop', this.take()))
     const known = this.#counts.get(kind + where)
     if (known === undefined) this.#counts.set(kind + where, [kind, where, 1])
     else known[2]++
   }
-  take(): Dropped {
+  take(): DroppedWorkCounts {
     const dropped = [...this.#counts.values()]
     this.#counts.clear()
     return dropped
   }
 }
 
-const nameOf = ({ protocol }: Address, method: string): string => `${displayBehavior(protocol.name)}.${method}`
+const describeHandler = ({ protocol }: Address, method: string): string => `${displayBehavior(protocol.name)}.${method}`
 
-export function logDropped(core: ClosingThread, end: 'stop' | 'shutdown', dropped: Dropped): void {
+export function logDropped(core: ClosingThread, end: 'stop' | 'shutdown', dropped: DroppedWorkCounts): void {
   if (dropped.length === 0) return
   const kinds = Array.from(
     Map.groupBy(dropped, ([kind]) => kind),
     ([kind, ofKind]) => {
-      const total = (rows: Dropped): number => rows.reduce((sum, [, , count]) => sum + count, 0)
+      const total = (rows: DroppedWorkCounts): number => rows.reduce((sum, [, , count]) => sum + count, 0)
       const places = [...Map.groupBy(ofKind, ([, where]) => where)].map(
         ([where, rows]) => `${total(rows)} for ${where}`,
       )
-      const list = [...places.slice(0, MAX_LISTED), ...(places.length > MAX_LISTED ? ['…'] : [])].join(', ')
+      const list = [
+        ...places.slice(0, MAX_LOGGED_DROP_ENTRIES),
+        ...(places.length > MAX_LOGGED_DROP_ENTRIES ? ['…'] : []),
+      ].join(', ')
       return `${total(ofKind)} ${kind}${total(ofKind) === 1 ? '' : 's'} (${list})`
     },
   )

@@ -85,7 +85,7 @@ export const MIN_STEP_MS = 1_000
 /** The least time for the store, so that a batch in flight can end. */
 export const MIN_STORE_MS = 250
 const MIN_JOBS_MS = 100
-const MAX_TRANSIT_MS = 2_000
+const MAX_IN_TRANSIT_WAIT_MS = 2_000
 const MAX_CALLS_MS = 2_000
 const MAX_CHANNELS_MS = 2_000
 const OVERTIME_MS = 3_000
@@ -110,7 +110,7 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
     },
     messagesMs: totalMs * 0.8,
     blockedMs: Math.min(ANSWER_TIMEOUT_MS, totalMs / 2),
-    transitMs: Math.min(MAX_TRANSIT_MS, totalMs / 4),
+    transitMs: Math.min(MAX_IN_TRANSIT_WAIT_MS, totalMs / 4),
     workMs: workLimitOf(leftMs),
     promisesMs: leftMs === Infinity ? workLimitOf(leftMs) : leftMs * 0.9,
     jobsMs: Math.max(workLimitOf(leftMs), isFirm ? MIN_JOBS_MS : CLOSE_GRACE_MS),

@@ -14,7 +14,7 @@ import { ActorStopped } from '../errors.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { onPublisherStopped, subscribe } from './actor-subscriptions.ts'
-import { askToConfirm, type Confirmation } from './confirmation.ts'
+import { requestSubscriptionConfirmation, type SubscriptionConfirmation } from './confirmation.ts'
 import type { FeedUpdateWire } from './feed.ts'
 import type { Following } from './following.ts'
 import { type FeedEvent, type History, MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
@@ -27,10 +27,10 @@ const MAX_LOGGED_SUBSCRIPTIONS = 100
 /** How long the request for a shared subscription may wait, as behind those of the direct ones. */
 const SUBSCRIBE_DEADLINE_MS = 60_000
 /** How long a thread keeps forwarding events to a subscriber that has moved away, if it shared a subscription here. */
-const FORWARD_MS = 10_000
+const FORWARD_TO_MOVED_SUBSCRIBER_MS = 10_000
 /** How long a moved subscriber's new thread waits for an event from its old thread, which may have ended. */
-const GAP_TIMEOUT_MS = 5_000
-const GAP_CHECK_MS = 20
+const MISSING_EVENT_TIMEOUT_MS = 5_000
+const MISSING_EVENT_POLL_MS = 20
 
 /** True if the publisher has gone on from the event `at` by more than it retains. */
 function hasGap({ born, last, kept }: History, at: string): boolean {
@@ -68,7 +68,7 @@ export class Audience {
   #direct: Member[] = []
   #sharing: Member[] = []
   #shared: Following | undefined
-  #confirming: Promise<Confirmation> | undefined
+  #pendingConfirmation: Promise<SubscriptionConfirmation> | undefined
 
   constructor(core: FeedThread) {
     this.#core = core
@@ -87,18 +87,18 @@ export class Audience {
    * Asks where a new member's events begin, unless the shared subscription knows that already. The request is that of a
    * probe, and one serves all who wait.
    */
-  confirmShared(cell: Cell, subscription: SubscriptionWire): Promise<Confirmation> | undefined {
+  confirmSharedSubscription(cell: Cell, subscription: SubscriptionWire): Promise<SubscriptionConfirmation> | undefined {
     if (this.#shared?.history !== undefined) return undefined
-    return (this.#confirming ??= askToConfirm(cell, subscription, [
+    return (this.#pendingConfirmation ??= requestSubscriptionConfirmation(cell, subscription, [
       new ActorRef(cell.address, cell),
       subscription.to.id,
       {},
-    ]).finally(() => (this.#confirming = undefined)))
+    ]).finally(() => (this.#pendingConfirmation = undefined)))
   }
   /** Drops ended subscriptions, and has the others fetch the events that they lack. Returns false if none is left. */
   renew(isAfterLoss: boolean): boolean {
     this.#direct = this.#direct.filter(isActive)
-    this.#sharing = this.#sharing.filter(member => isActive(member) || this.#hasJustLeft(member))
+    this.#sharing = this.#sharing.filter(member => isActive(member) || this.#hasRecentlyMovedAway(member))
     for (const member of this.#sharing) this.#update(member)
     if (this.#sharing.length === 0 && this.#shared !== undefined) {
       this.#core.feeds.end(this.#shared)
@@ -148,7 +148,7 @@ export class Audience {
     const { cell, subscription } = member
     const history = this.#shared?.history
     if (history === undefined || (subscription.at ||= history.id) === history.id) return
-    if (!isActive(member) && (events === undefined || !this.#hasJustLeft(member))) return
+    if (!isActive(member) && (events === undefined || !this.#hasRecentlyMovedAway(member))) return
     if (member.hasUpdate !== true && hasGap(history, subscription.at)) {
       member.held = []
       this.#awaitMissingEvents(member, history.last - history.kept.length)
@@ -160,16 +160,18 @@ export class Audience {
     if (member.held === undefined) send(member, update)
     else member.held.push(update)
   }
-  #hasJustLeft(member: Member): boolean {
+  #hasRecentlyMovedAway(member: Member): boolean {
     const now = this.#core.platform.now()
-    return member.cell.status === 'moved' && now - (member.leftAt ??= now) < FORWARD_MS
+    return member.cell.status === 'moved' && now - (member.leftAt ??= now) < FORWARD_TO_MOVED_SUBSCRIBER_MS
   }
   /** Sends a moved subscriber's held updates once its old thread delivered the event `number`, or has gone silent. */
   #awaitMissingEvents(member: Member, number: number, seen = member.subscription.at, waitedMs = 0): void {
-    this.#core.later(GAP_CHECK_MS, () => {
+    this.#core.later(MISSING_EVENT_POLL_MS, () => {
       const { at } = member.subscription
-      const isOpen = parseEventId(at)[1] < number && waitedMs < GAP_TIMEOUT_MS && member.cell.status !== 'stopped'
-      if (isOpen) return this.#awaitMissingEvents(member, number, at, at === seen ? waitedMs + GAP_CHECK_MS : 0)
+      const isOpen =
+        parseEventId(at)[1] < number && waitedMs < MISSING_EVENT_TIMEOUT_MS && member.cell.status !== 'stopped'
+      if (isOpen)
+        return this.#awaitMissingEvents(member, number, at, at === seen ? waitedMs + MISSING_EVENT_POLL_MS : 0)
       for (const update of member.held!) send(member, update)
       member.held = undefined
     })

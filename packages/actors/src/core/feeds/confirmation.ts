@@ -22,29 +22,29 @@ import { Feed, type FollowRequestWire } from './feed.ts'
 /**
  * The share of `askDeadline` for which a turn waits for a publisher to confirm. The rest is for the turn's own reply.
  */
-const WAIT_SHARE = 0.5
+const CONFIRM_SHARE_OF_ASK_DEADLINE = 0.5
 /** The statuses in which an actor's feed is surely its real one. In others, a subscription waits in the mailbox. */
-const HAS_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
+const STATUSES_WITH_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
 
 type FollowArguments = readonly [follower: ActorRef, token: number | string, request: FollowRequestWire]
 
 /**
  * A publisher's answer to a subscription request. `at` is its latest event id, unless a turn has handled the request.
  */
-export interface Confirmation {
+export interface SubscriptionConfirmation {
   readonly at?: string | undefined
   readonly hasStopped?: boolean
   readonly hasExpired?: boolean
 }
 
 /** Asks a publisher to confirm that a subscription is active. Never rejects. */
-export function askToConfirm(
+export function requestSubscriptionConfirmation(
   cell: Cell,
   { to, name }: SubscriptionWire,
   [follower, token, request]: FollowArguments,
-): Promise<Confirmation> {
+): Promise<SubscriptionConfirmation> {
   const { core, address } = cell
-  const deadline = core.limits.askDeadline * WAIT_SHARE
+  const deadline = core.limits.askDeadline * CONFIRM_SHARE_OF_ASK_DEADLINE
   // The ask is made on no actor's behalf, so that no commit holds it back, and the turn's deadline does not apply.
   const asked = to.bound(undefined, { deadline }).askUnknown(FOLLOW, [follower, token, { ...request, isUrgent: true }])
   return asked.then(
@@ -60,16 +60,16 @@ export function askToConfirm(
 }
 
 /** For each subscriber: the time until which its turns do not wait for publishers to confirm subscriptions. */
-const waitsResumeAt = new WeakMap<Cell, number>()
+const confirmationWaitsSuspendedUntil = new WeakMap<Cell, number>()
 
 /** Stops an actor from awaiting subscription confirmations after a timeout, or its queued asks would expire too. */
-export function suspendWaits(cell: Cell): void {
-  waitsResumeAt.set(cell, cell.core.platform.now() + cell.core.limits.askDeadline)
+export function suspendConfirmationWaits(cell: Cell): void {
+  confirmationWaitsSuspendedUntil.set(cell, cell.core.platform.now() + cell.core.limits.askDeadline)
 }
 
 /** Keeps a turn open until its subscription is `confirmed`, unless a recent confirmation has timed out. */
-export function holdTurn(cell: Cell, turn: Turn, confirmed: Promise<unknown>): void {
-  if (cell.core.platform.now() < (waitsResumeAt.get(cell) ?? -Infinity)) return
+export function holdTurnUntilSubscribed(cell: Cell, turn: Turn, confirmed: Promise<unknown>): void {
+  if (cell.core.platform.now() < (confirmationWaitsSuspendedUntil.get(cell) ?? -Infinity)) return
   const all = Promise.all([turn.subscribing, confirmed]).then(() => {
     if (turn.subscribing === all) turn.subscribing = undefined
   })
@@ -77,8 +77,8 @@ export function holdTurn(cell: Cell, turn: Turn, confirmed: Promise<unknown>): v
 }
 
 /** Confirms a subscription as its request arrives at the publisher. Returns false if the request needs a turn. */
-export function tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
-  if (!HAS_OWN_FEED.includes(cell.status)) return false
+export function tryConfirmSubscription(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
+  if (!STATUSES_WITH_OWN_FEED.includes(cell.status)) return false
   const parcel = (head & PARCEL) === 0 ? undefined : (argument as Parcel)
   let args: FollowArguments
   try {

@@ -17,7 +17,7 @@ import { Following, type FeedUpdate } from './following.ts'
 import { follow, receiveUpdate, type SubscriptionData, unsubscribeAll } from './actor-subscriptions.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { Asker } from '../actors/ask.ts'
-import { tryConfirm } from './confirmation.ts'
+import { tryConfirmSubscription } from './confirmation.ts'
 import { Audience } from './audience.ts'
 import type { ResumePoint } from './history.ts'
 import { scopeOwner } from '../turns/scope-owner.ts'
@@ -82,7 +82,7 @@ export class ThreadFeeds {
   #due = Infinity
   #isAfterLoss = false
   /** The numeric id of the built-in method `~follow`, which subscribes to a feed. -1 until a behavior is loaded. */
-  followMethod = -1
+  followMethodId = -1
 
   constructor(core: FeedThread) {
     this.#core = core
@@ -92,7 +92,7 @@ export class ThreadFeeds {
   get methods(): readonly Method[] {
     return (this.#methods ??= Object.entries(handlers).map(([name, handler]) => {
       const id = this.#core.platform.methods.intern(name)
-      if (name === FOLLOW) this.followMethod = id
+      if (name === FOLLOW) this.followMethodId = id
       return {
         id,
         name,
@@ -109,8 +109,8 @@ export class ThreadFeeds {
   methodNamed(name: string): number | undefined {
     return Object.hasOwn(handlers, name) ? this.#core.platform.methods.intern(name) : undefined
   }
-  tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
-    return tryConfirm(cell, head, asker, argument)
+  tryConfirmSubscription(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
+    return tryConfirmSubscription(cell, head, asker, argument)
   }
   refOf(cell: Cell): ActorRef {
     return new ActorRef(cell.address, cell)

@@ -70,10 +70,10 @@ export class Following {
   /** The `echo` of the latest update. */
   #receivedEcho = 0
   /** The buffered updates from the replicas that are taking over an available key, by generation. */
-  readonly #held = new Map<string, FeedUpdateWire[]>()
+  readonly #bufferedUpdatesByGeneration = new Map<string, FeedUpdateWire[]>()
   #cancelHandoverTimeout: (() => void) | undefined
   /** Set once the publishing actor has sent its last update: whether all its events have arrived. */
-  #sourceEnd: 'complete' | 'incomplete' | undefined
+  #publisherEndState: 'complete' | 'incomplete' | undefined
   /** The events received so far; undefined until the actor has answered. */
   history: History | undefined
 
@@ -158,13 +158,21 @@ export class Following {
     if (this.#isEnded) return
     const [generation] = parseEventId(update.at)
     const isOtherCopy = this.history !== undefined && generation !== this.history.born
-    if (isOtherCopy && update.inherited === true && this.#sourceEnd === undefined && !this.#held.has(generation))
-      this.#held.set(generation, [])
-    if (this.#held.get(generation)?.push(update) === undefined) this.#applyUpdateInOrder(update)
-    if (this.#held.size === 0 || (isOtherCopy && this.#cancelHandoverTimeout !== undefined)) return
+    if (
+      isOtherCopy &&
+      update.inherited === true &&
+      this.#publisherEndState === undefined &&
+      !this.#bufferedUpdatesByGeneration.has(generation)
+    )
+      this.#bufferedUpdatesByGeneration.set(generation, [])
+    if (this.#bufferedUpdatesByGeneration.get(generation)?.push(update) === undefined) this.#applyUpdateInOrder(update)
+    if (this.#bufferedUpdatesByGeneration.size === 0 || (isOtherCopy && this.#cancelHandoverTimeout !== undefined))
+      return
     this.#cancelHandoverTimeout?.()
     // A replica may announce itself long before it has the data, so its first, empty update starts no timeout.
-    const isWaiting = this.#held.values().some(updates => updates.length > 1 || updates[0]!.events.length > 0)
+    const isWaiting = this.#bufferedUpdatesByGeneration
+      .values()
+      .some(updates => updates.length > 1 || updates[0]!.events.length > 0)
     const core = this.#self.address.core as FeedThread
     this.#cancelHandoverTimeout = isWaiting
       ? core.later(HANDOVER_TIMEOUT_MS, () => this.#abandonPublisher())
@@ -191,9 +199,9 @@ export class Following {
   }
   /** Applies the updates that the key's next replica has sent already, if any, and subscribes again. */
   #continueAtNextReplica(finalId: string): void {
-    this.#sourceEnd = finalId === this.history!.id ? 'complete' : 'incomplete'
-    const [generation, updates = []] = this.#held.entries().next().value ?? []
-    this.#held.delete(generation!)
+    this.#publisherEndState = finalId === this.history!.id ? 'complete' : 'incomplete'
+    const [generation, updates = []] = this.#bufferedUpdatesByGeneration.entries().next().value ?? []
+    this.#bufferedUpdatesByGeneration.delete(generation!)
     this.#cancelHandoverTimeout?.()
     this.#cancelHandoverTimeout = undefined
     const errors: unknown[] = []
@@ -214,7 +222,7 @@ export class Following {
     const known = this.history
     // Detect gaps by event number: the actor's `missed` flag may count events that were in transit during a renewal.
     const continues = known?.born === generation && first <= known.last
-    const isHandover = update.inherited === true && this.#sourceEnd === 'complete'
+    const isHandover = update.inherited === true && this.#publisherEndState === 'complete'
     const isComplete = known === undefined ? !missed : continues || isHandover
     if (!continues) this.history = new History(generation, first)
     const history = this.history!
@@ -225,7 +233,7 @@ export class Following {
     this.#receivedEcho = update.echo ?? Infinity
     const mayLackDismissal = !this.#countDismissals(update) || this.#wasLost || !isComplete
     this.#awaitsSuccessor = this.#wasLost = false
-    this.#sourceEnd = undefined
+    this.#publisherEndState = undefined
     if (mayHaveChanged) this.#isArmed = false
     this.#onUpdate({ events: fresh, missed: !isComplete, changed: mayHaveChanged, out, testedUpTo, mayLackDismissal })
   }

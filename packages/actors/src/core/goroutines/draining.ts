@@ -20,11 +20,11 @@ import type { GoroutineRunner } from './runner.ts'
 import { threadOf } from './thread.ts'
 
 /** How long a pipeline stage that ignores a request to end may run outside `ctx.shield`, while the next stage waits. */
-const STAGE_LIMIT_MS = 2_000
+const PIPELINE_STAGE_STOP_TIMEOUT_MS = 2_000
 /**
  * How long the first stage of a pipeline may take to finish its current job. Less than a shutdown's default deadline.
  */
-export const SOURCE_LIMIT_MS = 20_000
+export const PIPELINE_SOURCE_STOP_TIMEOUT_MS = 20_000
 const MAX_POLL_MS = 64
 /** No name that a program gives its cases. */
 const POLL = '\0poll'
@@ -49,7 +49,7 @@ const drainings = new WeakMap<Address, Draining>()
 
 /** How many prefetched values aborted loops may have returned to a channel, beyond its capacity. */
 const returned = new WeakMap<Chan, number>()
-export const noteReturned = (chan: Chan, count: number): void =>
+export const onPrefetchReturned = (chan: Chan, count: number): void =>
   void returned.set(chan, (returned.get(chan) ?? 0) + count)
 /** Returns that count and forgets it, as it goes to the thread that has made the channel. */
 export function takeReturned(chan: Chan): number {
@@ -74,7 +74,7 @@ export function noteNewSender(starter: Cell | undefined, chan: Chan, address: Ad
 }
 
 /** True if the channel may connect the stages of the reader's run, which may have made it on another thread. */
-export function mayConnectStages(chan: Chan, reader: Cell | undefined): boolean {
+export function isPossiblePipelineChannel(chan: Chan, reader: Cell | undefined): boolean {
   const run = reader?.extra?.run
   return run !== undefined && (run.remoteStart !== undefined || isKnownHere(chan, reader!))
 }
@@ -91,7 +91,7 @@ export function runOf(cell: Cell): Cell {
 }
 
 const receivesFromStage = (one: Cases[string]): one is ChannelCase =>
-  one instanceof ChannelCase && !one.sends && mayConnectStages(one.chan, one.owner)
+  one instanceof ChannelCase && !one.sends && isPossiblePipelineChannel(one.chan, one.owner)
 
 /** Records that a producer goroutine receives with an AbortSignal, and so can end by itself when asked to. */
 export function noteSignalledReceive(chan: Chan, owner: Cell | undefined, signal: AbortSignal): void {
@@ -108,7 +108,7 @@ export function noteSignalledSelect(cases: Cases, signal: AbortSignal): ChannelC
 }
 
 export const isAbortedByRequest = (signal: AbortSignal): boolean => signal.aborted && isCausedBy(signal.reason, WorkCut)
-export const isEndRequest = (signal: AbortSignal, owner: Cell | undefined): boolean =>
+export const isAbortedByEndRequest = (signal: AbortSignal, owner: Cell | undefined): boolean =>
   owner?.extra?.run?.isAskedToEnd === true && isAbortedByRequest(signal)
 
 /** Resolves like `select` with the next value of the earlier stages, or with undefined once they have none left. */
@@ -191,7 +191,7 @@ async function stateOf(
     return hasEnded(chan) ? 'ended' : 'fed'
   }
   const { lastTries, since, isFedBack } = draining
-  const isLate = chan.core.platform.now() >= since + STAGE_LIMIT_MS
+  const isLate = chan.core.platform.now() >= since + PIPELINE_STAGE_STOP_TIMEOUT_MS
   if (isFedBack.values().every(Boolean) || (isLate && !hasEnded(chan) && isFedBy(chan, reader))) return 'outside'
   const tries = lastTries.get(chan) ?? 0
   lastTries.set(chan, tries)
@@ -243,5 +243,5 @@ export function isAtWork(stage: Address, now: number, since = -Infinity, seen = 
   seen.add(stage)
   const { receivedAt = since, inputs = [] } = drainings.get(stage) ?? {}
   if (isInShield(stage) || isFinishingJob(stage)) return true
-  return now < receivedAt + STAGE_LIMIT_MS || inputs.some(input => isFed(input, since, seen))
+  return now < receivedAt + PIPELINE_STAGE_STOP_TIMEOUT_MS || inputs.some(input => isFed(input, since, seen))
 }

@@ -13,7 +13,7 @@ const FLAGS = [false, true]
 const ROLES: GoroutineRole[] = ['unnamed', 'producer', 'job', 'service']
 const REQUESTS = ['none', 'own', 'all'] as const
 const HOWS = ['return', 'refusal', 'error'] as const
-const EXITS: Exit[] = HOWS.flatMap(how => FLAGS.map(isCausedByRequest => ({ how, isCausedByRequest })))
+const EXITS: Exit[] = HOWS.flatMap(how => FLAGS.map(isCausedByEndRequest => ({ how, isCausedByEndRequest })))
 const EVENTS: EndEvent[] = [
   ...(['begin', 'cut', 'dismiss'] as const).map(type => ({ type })),
   ...EXITS.flatMap((exit): EndEvent[] => [
@@ -42,9 +42,9 @@ const after = (role: GoroutineRole, ...events: EndEvent[]): EndState =>
     (state, event) => stepEnd(state, event)[0],
     INITIAL_END_STATE,
   )
-const end = (how: Exit['how'], isCausedByRequest = false): EndEvent => ({
+const end = (how: Exit['how'], isCausedByEndRequest = false): EndEvent => ({
   type: 'end',
-  exit: { how, isCausedByRequest },
+  exit: { how, isCausedByEndRequest },
 })
 const REQUEST: EndEvent = { type: 'request', reachesAll: false }
 const STOP: EndEvent = { type: 'stop', hasChildren: false }
@@ -106,7 +106,7 @@ test.for([
   expect(ROLES.map(role => after(role, { type: 'request', reachesAll }).request)).toEqual(expected),
 )
 test('a job that throws on request asks its descendants, and waits for them for a limited time', () => {
-  const exit: Exit = { how: 'error', isCausedByRequest: true }
+  const exit: Exit = { how: 'error', isCausedByEndRequest: true }
   const [, ...effects] = stepEnd(after('job', REQUEST), { type: 'exit', exit })
   expect(effects).toEqual(['ask descendants', 'limit request', 'await descendants'])
 })

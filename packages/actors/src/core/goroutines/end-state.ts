@@ -19,7 +19,7 @@ export interface EndState {
 
 export interface Exit {
   readonly how: 'return' | 'refusal' | 'error'
-  readonly isCausedByRequest: boolean
+  readonly isCausedByEndRequest: boolean
 }
 
 export type EndEvent =
@@ -83,23 +83,25 @@ function onRequest(state: EndState, reachesAll: boolean): EndStep {
 }
 
 /** True if the function ends because it was asked to, so that another run must go on with its work. */
-function makesWay({ role, request }: EndState, { how, isCausedByRequest }: Exit): boolean {
+function isYieldingToNextRun({ role, request }: EndState, { how, isCausedByEndRequest }: Exit): boolean {
   if (request === 'none') return false
-  return role === 'job' ? how === 'error' : role === 'service' || isCausedByRequest
+  return role === 'job' ? how === 'error' : role === 'service' || isCausedByEndRequest
 }
 
 function onExit(state: EndState, exit: Exit): EndStep {
   if (exit.how === 'return')
-    return state.role === 'service' && makesWay(state, exit)
+    return state.role === 'service' && isYieldingToNextRun(state, exit)
       ? [state, 'limit request', 'await descendants']
       : [state, 'await descendants']
-  if (!makesWay(state, exit)) return [state]
+  if (!isYieldingToNextRun(state, exit)) return [state]
   if (state.request === 'all') return [state, 'limit request', 'await descendants']
   return [{ ...state, request: 'all' }, 'ask descendants', 'limit request', 'await descendants']
 }
 
 function onEnd(before: EndState, exit: Exit): EndStep {
-  const [state, ...effects]: EndStep = makesWay(before, exit) ? stepEnd(before, { type: 'dismiss' }) : [before]
+  const [state, ...effects]: EndStep = isYieldingToNextRun(before, exit)
+    ? stepEnd(before, { type: 'dismiss' })
+    : [before]
   const isComplete = exit.how === 'return' && state.role === 'job'
   return [isComplete ? { ...state, work: 'complete' } : state, ...effects]
 }

@@ -14,7 +14,7 @@ export class Goroutines {
   readonly pipelines = pipelines
   readonly dismissReaders = dismissReaders
   /** The outcome of each supervised goroutine run, by its id, until its actor has received it (supervisor.ts). */
-  readonly unreportedEnds = new Map<string, Promise<RunEnd>>()
+  readonly unreportedRunOutcomes = new Map<string, Promise<RunEnd>>()
 
   constructor(core: GoroutineThread) {
     this.spread = new GoroutineSpread(core)

@@ -3,7 +3,7 @@
 // Invariant: a wait without a signal never gets here. So stages that close their output, and read until their input is
 // closed, end by themselves, and Troupe infers nothing about them.
 import type { Address } from '../actors/address.ts'
-import { addSender, type GivenChannels, noteStart } from '../channels/failed-senders.ts'
+import { registerGoroutineSender, type GivenChannels, reportSenderStarted } from '../channels/failed-senders.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
 import type { Cases, ChannelCase } from '../channels/select/cases.ts'
 import { rejectAsAborted, selectOnce } from '../channels/select/select.ts'
@@ -15,10 +15,10 @@ import { markHandled } from '../turns/cancellation/paced-rejections.ts'
 import type { Cell } from '../turns/cell.ts'
 import {
   drain,
-  isEndRequest,
-  mayConnectStages,
+  isAbortedByEndRequest,
+  isPossiblePipelineChannel,
   noteNewSender,
-  noteReturned,
+  onPrefetchReturned,
   noteSignalledReceive,
   noteSignalledSelect,
 } from './draining.ts'
@@ -32,21 +32,21 @@ export const pipelines: PipelineRules = {
     const stage = noteSignalledSelect(cases, signal)
     return stage && markHandled(selectInPipeline(cases, stage, signal))
   },
-  noteLoop(chan, reader, signal) {
+  onSignalledLoopStart(chan, reader, signal) {
     noteSignalledReceive(chan, reader, signal)
-    ;(reader?.extra?.run as GoroutineRunner | undefined)?.producer?.noteLoop(chan)
+    ;(reader?.extra?.run as GoroutineRunner | undefined)?.producer?.onSignalledLoopStart(chan)
   },
-  mayConnectStages,
-  isEndRequest,
-  noteReturned,
+  isPossiblePipelineChannel,
+  isAbortedByEndRequest,
+  onPrefetchReturned,
 }
 
 async function selectInPipeline(cases: Cases, stage: ChannelCase, signal: AbortSignal): Promise<object> {
   const { owner } = stage
   try {
-    if (!isEndRequest(signal, owner)) return await selectOnce(cases, stage, signal)
+    if (!isAbortedByEndRequest(signal, owner)) return await selectOnce(cases, stage, signal)
   } catch (error) {
-    if (!(error instanceof Aborted && isEndRequest(signal, owner))) throw error
+    if (!(error instanceof Aborted && isAbortedByEndRequest(signal, owner))) throw error
   }
   const selectOpen = (open: Cases): Promise<object> => refuseIfCancelled(owner) ?? selectOnce(open, stage, undefined)
   return (await drain(cases, owner!, selectOpen)) ?? (await rejectAsAborted(signal, stage))
@@ -61,7 +61,7 @@ export function followStage(
   isMember: boolean,
 ): void {
   const starter = by?.extra?.run as GoroutineRunner | undefined
-  if (given.size > 0) followSender(core, started, given)
+  if (given.size > 0) trackGoroutineSender(core, started, given)
   if (inputs.length > 0) followReader(inputs, init, started.outcome, isMember)
   if (starter !== undefined && started.address.home !== core.platform.thread) {
     core.goroutines.remoteStages.add(started, by!)
@@ -79,13 +79,13 @@ export function followStage(
   }
 }
 /** Registers a new goroutine as a sender at its channels, even while it is still on its way to another thread. */
-function followSender(core: GoroutineThread, started: Started, given: GivenChannels): void {
+function trackGoroutineSender(core: GoroutineThread, started: Started, given: GivenChannels): void {
   // The address is read lazily, because reading it would place a deferred goroutine on a thread.
   const address = (): Address | undefined =>
     started instanceof DeferredStart && !started.isPlaced ? undefined : started.address
   const cell = address() && core.directory.at(started.address)
-  noteStart(given)
+  reportSenderStarted(given)
   if (cell !== undefined) return (cell.extra!.run as GoroutineRunner).takeSenders(given)
-  const remove = addSender(given, started, 'elsewhere', () => address()?.id ?? '')
+  const remove = registerGoroutineSender(given, started, 'elsewhere', () => address()?.id ?? '')
   started.outcome.then(remove, remove)
 }

@@ -13,7 +13,7 @@ import { checkOptions } from '../../client/check-options.ts'
 import { body } from '../behaviors/definition.ts'
 import type { Chan, ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
-import { isAbortedByRequest, runOf, SOURCE_LIMIT_MS } from './draining.ts'
+import { isAbortedByRequest, runOf, PIPELINE_SOURCE_STOP_TIMEOUT_MS } from './draining.ts'
 import { cancelProducer, producerEnded, type Stream } from '../channels/stream.ts'
 import { Aborted, ActorStopped, hasCause, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
@@ -29,14 +29,14 @@ import type { ScopeOwner } from '../turns/scope-owner.ts'
 import { threadOf } from './thread.ts'
 
 type ProduceOptions = ChannelOptions & GoOptions
-type Go = (call: GoroutineCall, options: GoOptions) => Task
+type StartGoroutine = (call: GoroutineCall, options: GoOptions) => Task
 
 const USAGE =
   'produce: pass a goroutine whose last parameter is a Sender, as in produce(write, prompt), or a function that calls one, as in produce(out => write(prompt, out))'
 
 const MISPLACED_OPTIONS =
   'produce: after a goroutine come only its arguments; to give options, write produce(out => write(out), options)'
-const CUT_SOURCE =
+const SOURCE_TERMINATED_MESSAGE =
   'was asked to end for a move, an upgrade or a shutdown, and was stopped after 20 s, while it may have held a value; pass its ctx.signal to the sleep or receive between two jobs, and put a longer job into ctx.shield'
 const LEFT_STAGE =
   'was left by its reader during a move, an upgrade or a shutdown, so jobs that it had taken may be lost; let the reader go on until its wait with ctx.signal throws'
@@ -56,7 +56,7 @@ class Output {
 ownCodec('troupe output', (sender: Sender) => new Output(sender))(Output, ({ sender }) => [sender])
 
 /** Starts a producer with `go`, and returns the receiver of its channel. Throws as `channel` and `go` do. */
-export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[], go: Go): Receiver {
+export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[], go: StartGoroutine): Receiver {
   if (typeof what !== 'function') throw new InvalidCall(USAGE)
   const core = threadOf(by)
   const [args, options] = goroutineOf(what) === undefined ? [[], rest[0] ?? {}] : [rest, {}]
@@ -230,7 +230,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
   const inputs = inputsOf(runner)
   const awaitsInput = (): boolean =>
     CancelScope.of(cell).has(({ chan, sends }) => sends === false && inputs.includes(chan as Chan))
-  const until = core.platform.now() + SOURCE_LIMIT_MS
+  const until = core.platform.now() + PIPELINE_SOURCE_STOP_TIMEOUT_MS
   while (isRunning() && core.platform.now() < until) {
     // A channel with `overflow` may drop values anyway, so its producer can be stopped without losing a job.
     if (ignoresRequest() && !runner.shields?.isOpen && (output.overflow !== 'wait' || awaitsInput())) return stop()
@@ -241,7 +241,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
   // A stage that drains a producer of its own is not the first.
   const isDraining = runner.produced?.values().some(({ stream }) => stream!.status.isAskedToEnd)
   if (!isDraining && !(receivesWithSignal(runner) && runner.signalledReceive?.chan.stream?.isPrivate))
-    runner.afterShields(() => stop(CUT_SOURCE))
+    runner.afterShields(() => stop(SOURCE_TERMINATED_MESSAGE))
 }
 /** Resolves when the producer's open shields and pending sends have ended, and it has had a moment to return. */
 async function afterCurrentSend(runner: GoroutineRunner): Promise<void> {

@@ -17,9 +17,9 @@ import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from '../channels/channel.ts'
-import { runOf, type SignalledReceive, SOURCE_LIMIT_MS } from './draining.ts'
+import { runOf, type SignalledReceive, PIPELINE_SOURCE_STOP_TIMEOUT_MS } from './draining.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
-import { addSender, failSenders, type GivenChannels } from '../channels/failed-senders.ts'
+import { registerGoroutineSender, failSenders, type GivenChannels } from '../channels/failed-senders.ts'
 import { Wait } from '../channels/waiter.ts'
 import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../closing/shutdown.ts'
@@ -101,11 +101,11 @@ function awaitPendingSends({ cell, stopped }: GoroutineRunner): Promise<void> | 
   const watch = async (left: number): Promise<void> => {
     if (await withTimeout(cell.core, DEFAULT_WORK_LIMIT_MS, ended)) return
     const { length } = sends.filter(({ hasEnded }) => !hasEnded)
-    return length < left ? await watch(length) : threadOf(cell).stateChecks.warnOnce(cell, UNTAKEN_SEND)
+    return length < left ? await watch(length) : threadOf(cell).stateChecks.warnOnce(cell, UNRECEIVED_SEND_MESSAGE)
   }
   return watch(sends.length)
 }
-const UNTAKEN_SEND =
+const UNRECEIVED_SEND_MESSAGE =
   'a goroutine has returned, and nobody has received its waiting sends for 30 s; await each send, or give it a deadline'
 
 /** A stop ends a goroutine's waits with these, and also the actors and channels that are stopped along with it. */
@@ -120,7 +120,7 @@ function isErrorOfStop(error: unknown): boolean {
 
 const IGNORED_REQUEST =
   'was asked to end, and was cut after 30 s, as it or one of its children went on; end each loop when its ctx.signal is aborted'
-const IGNORED_SIGNAL =
+const IGNORED_SIGNAL_MESSAGE =
   'ignores its ctx.signal, and was cut between two values for a leave or an upgrade; loop over input.values({ signal: ctx.signal })'
 
 type GoroutineOutcome = { readonly value: unknown } | { readonly error: TroupeError }
@@ -177,9 +177,9 @@ export class GoroutineRunner {
   #cancelStallReport: (() => void) | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
-  #given: GivenChannels | undefined = undefined
-  #removeSender: (() => void) | undefined = undefined
-  #askedAt = 0
+  #sendableChannels: GivenChannels | undefined = undefined
+  #unregisterAsSender: (() => void) | undefined = undefined
+  #endRequestedAt = 0
   #grace: Alarm | undefined = undefined
   #end: AbortController | undefined = undefined
   #resolve!: (value: unknown) => void
@@ -222,7 +222,7 @@ export class GoroutineRunner {
     if (!this.isAskedToEnd || !this.hasSignal || this.awaitsDescendants) return false
     if (CancelScope.of(this.cell).has(({ kind, sends }) => kind === 'group' || kind === 'task' || sends === false))
       return false
-    return this.cell.core.platform.now() < this.#askedAt + SOURCE_LIMIT_MS
+    return this.cell.core.platform.now() < this.#endRequestedAt + PIPELINE_SOURCE_STOP_TIMEOUT_MS
   }
   get hasBegun(): boolean {
     return this.#state.hasBegun
@@ -262,8 +262,8 @@ export class GoroutineRunner {
     const { cell } = this
     given.delete(End.chanOf((cell.init as Channel[]).at(-1)!))
     if (given.size === 0) return
-    this.#given = given
-    this.#removeSender = addSender(given, cell, 'here', () => cell.address.id)
+    this.#sendableChannels = given
+    this.#unregisterAsSender = registerGoroutineSender(given, cell, 'here', () => cell.address.id)
   }
 
   /** Runs the body. Called once the actor has started. */
@@ -311,7 +311,7 @@ export class GoroutineRunner {
       this.#failCutStreams()
       producerDied(this.#senders!, error)
       const hasFailed = this.hasEndedByItself && !isReaderLeft(error) && !(error instanceof SystemClosed)
-      if (hasFailed && this.#given !== undefined) failSenders(this.#given, this.cell, error)
+      if (hasFailed && this.#sendableChannels !== undefined) failSenders(this.#sendableChannels, this.cell, error)
     }
     this.#onBodyEnded(error, value)
   }
@@ -334,7 +334,7 @@ export class GoroutineRunner {
   #exitOf(error: unknown): Exit {
     return {
       how: error === undefined ? 'return' : toRefusal(error) instanceof Refusal ? 'refusal' : 'error',
-      isCausedByRequest: this.isAskedToEnd && isCausedBy(error, WorkCut),
+      isCausedByEndRequest: this.isAskedToEnd && isCausedBy(error, WorkCut),
     }
   }
   /** A refusal is the goroutine's answer, and no fault. A service owes no answer. */
@@ -422,14 +422,15 @@ export class GoroutineRunner {
     if (this.output && !this.output.status.isAskedToEnd) return this.#askIfSource()
     // A supervised goroutine or a group asks all its descendants directly, and does not know of their starters' shields.
     if (reachesAll && this.#shieldsAbove?.isOpen) return this.#shieldsAbove.afterAll(() => this.askToEnd(reason, true))
-    if (this.#endRequest === undefined) [this.#endRequest, this.#askedAt] = [reason, this.cell.core.platform.now()]
+    if (this.#endRequest === undefined)
+      [this.#endRequest, this.#endRequestedAt] = [reason, this.cell.core.platform.now()]
     this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.reportStall())
     this.apply({ type: 'request', reachesAll })
-    if (this.supervised?.kind === 'service' && !this.hasSignal && this.successor && this.#isCutSoon)
+    if (this.supervised?.kind === 'service' && !this.hasSignal && this.successor && this.#hasTerminationDeadline)
       this.#terminateBetweenInputs()
   }
   /** True if a leave, an upgrade or a request with a time limit will terminate the goroutine, and report that. */
-  get #isCutSoon(): boolean {
+  get #hasTerminationDeadline(): boolean {
     const { phase, cuts } = threadOf(this.cell)
     return !phase.isStaying || cuts !== undefined || this.#cancelRequestLimit !== undefined
   }
@@ -443,15 +444,15 @@ export class GoroutineRunner {
     this.beforeLoopRound = chan => {
       // Leave the service running if its input is closed or a `stopping` hook sent to it: it then returns by itself.
       if (!inputs.includes(chan) || chan.closed || this.#state.work !== 'open' || this.stopped !== undefined) return
-      if (this.hasSignal || this.awaitsGoroutines || this.shields?.isOpen || !this.#isCutSoon) return
-      cutGoroutine(cell, 'it has ignored a request to end', IGNORED_SIGNAL)
+      if (this.hasSignal || this.awaitsGoroutines || this.shields?.isOpen || !this.#hasTerminationDeadline) return
+      cutGoroutine(cell, 'it has ignored a request to end', IGNORED_SIGNAL_MESSAGE)
       requestStop(cell, false)
     }
     for (const wait of [...CancelScope.of(cell)])
       if (wait instanceof Wait && wait.loops) this.beforeLoopRound(wait.chan)
   }
   /** Notes that this producer, or a goroutine that it has started, loops over a channel with a signal. */
-  noteLoop(chan: Chan): void {
+  onSignalledLoopStart(chan: Chan): void {
     this.#isSource ||= isInputOfService(this, chan)
     this.#askIfSource()
   }
@@ -464,7 +465,7 @@ export class GoroutineRunner {
   reportStall(hasLostPeer = false): void {
     const { cell } = this
     const core = threadOf(cell)
-    if (this.stopped !== undefined || this.#isCutSoon) return
+    if (this.stopped !== undefined || this.#hasTerminationDeadline) return
     if (this.hasLostMember) for (const member of childrenOf(cell)) core.goroutines.remoteStages.reportStall(member)
     const readsProducer = this.supervised?.kind === 'service' && (this.produced?.size ?? 0) > 0
     if (hasLostPeer || readsProducer || this.shields?.isOpen) reportStall(cell, () => core.describeWaitsOf(cell))
@@ -521,7 +522,7 @@ export class GoroutineRunner {
     this.#cancelRequestLimit?.()
     this.#cancelStallReport?.()
     leaveProducers(this)
-    this.#removeSender?.()
+    this.#unregisterAsSender?.()
     if (this.supervised !== undefined) threadOf(this.cell).closeStages.trackJob(this.cell, false)
     this.#end?.abort(new TurnEnded(INCARNATION_ENDED))
     const outcome = this.#outcome

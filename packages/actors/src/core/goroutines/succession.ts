@@ -24,7 +24,7 @@ export type RunEndWish = 'adopt' | 'replace' | 'await'
 /** How a goroutine's run has ended. `superseded`: its actor moved again. `ended`: unfinished, so it must run again. */
 export type RunEnd = 'superseded' | 'ended' | ['value', unknown] | ['error', TroupeError]
 
-const IS_REPLACED = 'its work goes on elsewhere, or with newer code'
+const REPLACED_STOP_REASON = 'its work goes on elsewhere, or with newer code'
 
 /**
  * Called when an actor that is not running sends on a channel or closes it. Before a move, that is how a `stopping`
@@ -37,13 +37,13 @@ export function dismissReaders(cell: Cell, chan: Chan): void {
 }
 
 /** Numbers for the channels that have never left this thread, and so have no id of their own. */
-const localNumbers = new WeakMap<Chan, number>()
-let lastLocalNumber = 0
+const localChannelNumbers = new WeakMap<Chan, number>()
+let lastLocalChannelNumber = 0
 
 function channelIdOf(chan: Chan): string {
   if (chan.key !== undefined) return chan.id
-  if (!localNumbers.has(chan)) localNumbers.set(chan, ++lastLocalNumber)
-  return `${chan.id} ${localNumbers.get(chan)}`
+  if (!localChannelNumbers.has(chan)) localChannelNumbers.set(chan, ++lastLocalChannelNumber)
+  return `${chan.id} ${localChannelNumbers.get(chan)}`
 }
 
 // ── on the goroutine's own thread ──────────────────────────────────────────────────────────────────────────────
@@ -57,23 +57,24 @@ export function answerRunEnd(
 ): RunEnd | Promise<RunEnd> {
   const cell = core.directory.at(core.routes.of(address))
   const runner = cell?.extra?.run as GoroutineRunner | undefined
-  if (cell === undefined || runner === undefined) return core.goroutines.unreportedEnds.get(address.id) ?? 'ended'
+  if (cell === undefined || runner === undefined)
+    return core.goroutines.unreportedRunOutcomes.get(address.id) ?? 'ended'
   const { promise, resolve } = Promise.withResolvers<RunEnd>()
-  void endOf(runner).then(resolve)
+  void awaitRunOutcome(runner).then(resolve)
   if (wish === 'await') return promise
   // The request is repeated after any thread is lost, so only one from another thread supersedes the earlier request.
   if (runner.successor?.thread !== from) runner.successor?.supersede()
   runner.successor = { thread: from, supersede: () => resolve('superseded') }
   if (runner.supervised !== undefined) askGoroutineToEnd(cell, 'its actor has moved, or has newer code')
-  if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) endInTime(runner)
+  if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) endRunByDeadline(runner)
   return promise
 }
-function endInTime({ cell, ended, needsOvertime }: GoroutineRunner): void {
-  askGoroutineToEnd(cell, IS_REPLACED)
+function endRunByDeadline({ cell, ended, needsOvertime }: GoroutineRunner): void {
+  askGoroutineToEnd(cell, REPLACED_STOP_REASON)
   const cancels = [
-    cell.core.later(DEFAULT_WORK_LIMIT_MS, () => askGoroutineToEnd(cell, IS_REPLACED, true)),
+    cell.core.later(DEFAULT_WORK_LIMIT_MS, () => askGoroutineToEnd(cell, REPLACED_STOP_REASON, true)),
     cell.core.later(DEFAULT_WORK_LIMIT_MS + (needsOvertime ? overtimeMs(Infinity) : 0), () => {
-      cutGoroutine(cell, IS_REPLACED)
+      cutGoroutine(cell, REPLACED_STOP_REASON)
       requestStop(cell, false)
     }),
   ]
@@ -81,7 +82,7 @@ function endInTime({ cell, ended, needsOvertime }: GoroutineRunner): void {
 }
 
 /** Resolves with a goroutine's outcome. If another run must continue its work, its sends have arrived by then. */
-export async function endOf(runner: GoroutineRunner): Promise<RunEnd> {
+export async function awaitRunOutcome(runner: GoroutineRunner): Promise<RunEnd> {
   const [end] = await Promise.allSettled([runner.ended])
   if (runner.hasEndedByItself)
     return end.status === 'fulfilled' ? ['value', end.value] : ['error', end.reason as TroupeError]

@@ -23,11 +23,11 @@ import {
   GoroutineSupervisor,
   isDeparted,
   nameIn,
-  queuedKey,
+  keyOfQueuedStart,
   reportIfQueued,
   stoppedOutcome,
   type SupervisedEntry,
-  withKind,
+  withDefaultKind,
 } from './supervisor.ts'
 import { GoroutineCall } from './goroutine.ts'
 import { closeMailbox, keptArguments, newMailbox } from './task.ts'
@@ -39,7 +39,8 @@ export type SupervisorRequest = ['go', GoroutineSpec] | ['ended', run: string, R
 
 const NEEDS_ACTOR =
   'go: a goroutine with a localName belongs to an actor; call ctx.go in a behavior, or in its goroutines'
-const KINDS = "'service' for endless work, which starts again after a move, or 'job' for work that completes once"
+const GOROUTINE_KINDS_HINT =
+  "'service' for endless work, which starts again after a move, or 'job' for work that completes once"
 
 interface Options {
   readonly localName: string
@@ -55,7 +56,7 @@ function checkedOptions(options: object): Options {
   checkOptions('go with a localName', options, OPTION_KEYS)
   const { localName: name, kind, restart, queue } = options as Options
   checkOption('go', 'localName', name, typeof name === 'string' && name !== '', 'a string that is not empty')
-  checkOption('go', 'kind', kind, kind === 'job' || kind === 'service', KINDS)
+  checkOption('go', 'kind', kind, kind === 'job' || kind === 'service', GOROUTINE_KINDS_HINT)
   checkFlag('go', 'restart', restart)
   checkOption(
     'go',
@@ -83,7 +84,7 @@ export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unkno
   core.checkEarlyReply?.(cell, 'go', call.args)
   const args = keptArguments(core, call, actor)
   const spec: GoroutineSpec = [goroutine.name, args, restart, fileOf(goroutine), kind]
-  const key = queue === true ? queuedKey(core, localName) : localName
+  const key = queue === true ? keyOfQueuedStart(core, localName) : localName
   if (actor === cell || actor?.status === 'running') {
     const entry = GoroutineSupervisor.of(actor).declare(key, spec, goroutine, isInStartedHook(cell))
     return new SupervisedTask(owner, entry.key, { entry })
@@ -114,7 +115,7 @@ export function answerRequest(
       if (cell.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
       return void GoroutineSupervisor.of(cell).declare(
         name,
-        withKind(cell.core.copyFor(request[1], cell) as GoroutineSpec),
+        withDefaultKind(cell.core.copyFor(request[1], cell) as GoroutineSpec),
       )
     case 'ended':
       return supervisor?.onRunEnded(name, request[1], request[2])

@@ -14,7 +14,7 @@ import { allDefined, type BehaviorValue, body, source } from '../behaviors/defin
 import { withoutQuery } from '../behaviors/evaluations.ts'
 import type { Chan } from '../channels/channel.ts'
 import { addGiven, type Channel, End, Sender } from '../channels/ends.ts'
-import { addSender, type GivenChannels } from '../channels/failed-senders.ts'
+import { registerGoroutineSender, type GivenChannels } from '../channels/failed-senders.ts'
 import { failIfAbandoned } from '../channels/moves/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
@@ -23,7 +23,7 @@ import { isWanted } from '../closing/recalled-services.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
-import { type RunEnd, endOf } from './succession.ts'
+import { type RunEnd, awaitRunOutcome } from './succession.ts'
 import type { GoroutineRunner } from './runner.ts'
 import type { GoroutineValue } from './goroutine.ts'
 import { closeMailbox, newMailbox, reasonOf, reportUnobserved } from './task.ts'
@@ -51,7 +51,7 @@ export type GoroutineSpec = readonly [
   kind: GoroutineKind,
 ]
 /** A node of 0.8.0 may send a goroutine without a kind. It counts as a service, so a move cannot end it for good. */
-export const withKind = ([name, args, restart, file, kind]: GoroutineSpec): GoroutineSpec => [
+export const withDefaultKind = ([name, args, restart, file, kind]: GoroutineSpec): GoroutineSpec => [
   name,
   args,
   restart,
@@ -63,7 +63,7 @@ export const withKind = ([name, args, restart, file, kind]: GoroutineSpec): Goro
 export const fileOf = (code: BehaviorValue): string => withoutQuery(code[source].url).split('/').slice(-2).join('/')
 
 /** Returns a key that no other start has. The caller makes it, as its task must not wait for the actor's thread. */
-export const queuedKey = ({ platform }: GoroutineThread, name: string): string =>
+export const keyOfQueuedStart = ({ platform }: GoroutineThread, name: string): string =>
   name + QUEUE_MARK + platform.random().toString(36).slice(2) + platform.random().toString(36).slice(2)
 export const nameIn = (key: string): string => key.split(QUEUE_MARK, 1)[0]!
 
@@ -111,14 +111,14 @@ export class SupervisedEntry {
     this.key = key
     this.name = nameIn(key)
     this.data = data
-    if (data.spec !== undefined) this.listAsSender()
+    if (data.spec !== undefined) this.registerAsChannelSender()
   }
   /** Registers the goroutine as a sender of the channels in its arguments, even while queued or awaiting a restart. */
-  listAsSender(): void {
+  registerAsChannelSender(): void {
     const given: GivenChannels = new Map()
     for (const object of objectsIn(this.data.spec![1])) addGiven(given, object)
     this.removeSender?.()
-    this.removeSender = addSender(given, this, 'supervised')
+    this.removeSender = registerGoroutineSender(given, this, 'supervised')
   }
   /** A run may learn only after its start that the mailbox was lost with a thread. That is no failure of its own. */
   get restarts(): boolean {
@@ -153,7 +153,7 @@ export class GoroutineSupervisor {
     this.#cell = cell
     this.#core = threadOf(cell)
     for (const [key, data] of wire) {
-      if (data.spec !== undefined) data.spec = withKind(data.spec)
+      if (data.spec !== undefined) data.spec = withDefaultKind(data.spec)
       this.#list(new SupervisedEntry(key, data))
     }
   }
@@ -197,7 +197,7 @@ export class GoroutineSupervisor {
       entry.data.hasNewerArgs = true
     entry.data.spec = spec
     entry.code = code
-    entry.listAsSender()
+    entry.registerAsChannelSender()
     // A job that queues itself again would keep a shutdown waiting until its deadline.
     entry.isHeld = this.#core.closeStages.ends(spec[4]) && entry !== this.#firstOf(entry.name)
     cell.extra!.touch()
@@ -349,8 +349,8 @@ export class GoroutineSupervisor {
   async #reportEnd(name: string, runner: GoroutineRunner): Promise<void> {
     const { goroutines, calls } = this.#core
     const { id } = runner.cell.address
-    const ended = endOf(runner)
-    goroutines.unreportedEnds.set(id, ended)
+    const ended = awaitRunOutcome(runner)
+    goroutines.unreportedRunOutcomes.set(id, ended)
     const answer = await ended
     // This list needs the end even during a move, which may yet be undone.
     this.onRunEnded(name, id, answer)
@@ -358,7 +358,7 @@ export class GoroutineSupervisor {
       await Promise.allSettled([calls.supervise(this.#cell.address, name, ['ended', id, answer])])
     else if (!runner.hasBegun && this.#cell.extra!.supervisor !== this)
       reportIfQueued(this.#cell.address, name, runner.cell.address.protocol.name)
-    goroutines.unreportedEnds.delete(id)
+    goroutines.unreportedRunOutcomes.delete(id)
   }
   onRunEnded(name: string, runId: string, answer: RunEnd): void {
     const entry = this.entries.get(name)

@@ -90,7 +90,7 @@ const endChannels = new WeakMap<Task, { readonly address: Address; readonly chan
 function packTask(task: Task): PackedTask {
   const { core, address, mailbox, ended, outcome } = Task.partsOf(task)
   const goroutine = new ActorRef(address, undefined)
-  if (outcome !== undefined) return [goroutine, portable(core, outcome)]
+  if (outcome !== undefined) return [goroutine, toSendableOutcome(core, outcome)]
   if (endChannels.get(task)?.address !== address) {
     const chan = core.channels.make()
     endChannels.set(task, { address, chan })
@@ -120,9 +120,9 @@ function reportEnd(chan: Chan, ended: Promise<unknown>): void {
 }
 function report(chan: Chan, outcome: Outcome): void {
   const core = chan.core as GoroutineThread
-  if (core.channels.closed === undefined) chan.ensureStream().report({ outcome: portable(core, outcome) })
+  if (core.channels.closed === undefined) chan.ensureStream().report({ outcome: toSendableOutcome(core, outcome) })
 }
-function portable({ failures }: GoroutineThread, outcome: Outcome): Outcome {
+function toSendableOutcome({ failures }: GoroutineThread, outcome: Outcome): Outcome {
   return 'error' in outcome ? { error: failures.portable(outcome.error) } : outcome
 }
 

@@ -140,7 +140,11 @@ export class Cell implements LiveActor {
     }
     if (loaded !== undefined && (head & ASKED) !== 0) {
       const { feeds } = this.core
-      if (head >> METHOD_SHIFT === feeds.followMethod && feeds.tryConfirm(this, head, from as Asker, argument)) return
+      if (
+        head >> METHOD_SHIFT === feeds.followMethodId &&
+        feeds.tryConfirmSubscription(this, head, from as Asker, argument)
+      )
+        return
       if (loaded.hasCancellable) from = this.#tracked(head, from as Asker)
     }
     if (loaded !== undefined && loaded.interleaves && mayInterleave(this, head, argument)) {

@@ -39,18 +39,18 @@ export interface TurnThread extends ActorThread {
     releaseOf(thread: number): number
   }
   readonly feeds: ActorThread['feeds'] & {
-    readonly followMethod: number
+    readonly followMethodId: number
     /** Confirms a subscription request as it arrives. True if the request then needs no turn of the publisher. */
-    tryConfirm(cell: Cell, head: number, asker: Asker, argument: unknown): boolean
+    tryConfirmSubscription(cell: Cell, head: number, asker: Asker, argument: unknown): boolean
   }
   readonly directory: Directory
   readonly lifecycle: Lifecycle
   readonly deadLetters: DeadLetters
   readonly stateChecks: ActorThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   readonly closeStages: {
-    readonly holdsTimers: boolean
+    readonly areTimersPaused: boolean
     trackShields(cell: Cell, isOpen: boolean): void
-    onOwedMessageTaken(): void
+    onDrainProgress(): void
     readonly dropped: { onTell(group: string, method: string): void }
     readonly recalls: { recallReader(sender: Cell, chan: object): void; isOnCall(cell: Cell): boolean }
   }

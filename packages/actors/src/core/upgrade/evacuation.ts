@@ -244,7 +244,7 @@ function isQuiet(core: UpgradeThread): boolean {
   if (!resourcesOf(core).isEmpty) return false
   if (directory.size > 0 || handoffs.pending > 0 || platform.stalled?.() === true) return false
   // The task that a moved actor has left here may wait for an endless goroutine.
-  if (goroutines.unreportedEnds.size > 0 || [...asks].some(({ method }) => method !== 'supervise')) return false
+  if (goroutines.unreportedRunOutcomes.size > 0 || [...asks].some(({ method }) => method !== 'supervise')) return false
   for (const { held } of routes.all()) if (held.length > 0) return false
   return true
 }

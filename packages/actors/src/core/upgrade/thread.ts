@@ -7,7 +7,7 @@ import type { EvacuationLimits } from './evacuation.ts'
 export interface UpgradeThread extends FailoverThread {
   readonly core: UpgradeThread
   readonly groups: FailoverThread['groups'] & { end(): Promise<unknown> }
-  readonly goroutines: FailoverThread['goroutines'] & { readonly unreportedEnds: ReadonlyMap<string, unknown> }
+  readonly goroutines: FailoverThread['goroutines'] & { readonly unreportedRunOutcomes: ReadonlyMap<string, unknown> }
   /** Called when the thread may exit. */
   onEnd: () => void
   readonly calls: FailoverThread['calls'] & {

@@ -45,7 +45,7 @@ export function redirectListeners(ctx: Sends, ref: AnyRef): number {
  */
 export function reportMissedEvents(ctx: Sends, ref: AnyRef, isHandover: boolean): void {
   const feed = feedOf(ctx, ref)
-  feed?.onChangedElsewhere(!isHandover || feed.hasUninheritedListeners)
+  feed?.onChangedElsewhere(!isHandover || feed.hasListenersNotFromHandover)
 }
 
 /** Cancels and returns the timers that handlers have set in a key's local actor. A timer that is already due stays. */

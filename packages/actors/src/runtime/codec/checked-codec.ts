@@ -7,35 +7,35 @@ import { Codec } from './codec.ts'
 import { MAX_KEPT_BYTES } from './tokens.ts'
 
 /** A byte that starts no msgpack value. Expired buffers are filled with it, so that a late read fails. */
-const POISON = 0xc1
+const POISON_BYTE = 0xc1
 
 export class CheckedCodec extends Codec {
   override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): BorrowedEncoding {
-    return lend(super.borrow(value, shares, apart, isStored))
+    return toExpiringEncoding(super.borrow(value, shares, apart, isStored))
   }
   override borrowWire(value: unknown, isStored?: boolean): BorrowedEncoding {
-    return lend(super.borrowWire(value, isStored))
+    return toExpiringEncoding(super.borrowWire(value, isStored))
   }
   override borrowShort(list: readonly unknown[]): BorrowedEncoding | undefined {
     const short = super.borrowShort(list)
-    return short && lend(short)
+    return short && toExpiringEncoding(short)
   }
   override packInto(value: object, target: Uint8Array, at: number): number | BorrowedEncoding {
     const result = super.packInto(value, target, at)
-    if (typeof result !== 'number') return lend(result)
-    current?.expire()
+    if (typeof result !== 'number') return toExpiringEncoding(result)
+    currentEncoding?.expire()
     return result
   }
   override transcode(bytes: Uint8Array, start: number, end: number): BorrowedEncoding {
-    return lend(super.transcode(bytes, start, end))
+    return toExpiringEncoding(super.transcode(bytes, start, end))
   }
   override transcodeFlat(bytes: Uint8Array, at: number): BorrowedEncoding {
-    return lend(super.transcodeFlat(bytes, at))
+    return toExpiringEncoding(super.transcodeFlat(bytes, at))
   }
 }
 
 /** An encoded value that the next encoding invalidates. Reading `bytes` then throws, and earlier views hold garbage. */
-class Loan implements BorrowedEncoding {
+class ExpiringEncoding implements BorrowedEncoding {
   readonly start: number
   readonly end: number
   readonly sealed: number
@@ -57,15 +57,15 @@ class Loan implements BorrowedEncoding {
   }
 
   expire(): void {
-    if (this.#isCopy) this.#bytes?.fill(POISON)
+    if (this.#isCopy) this.#bytes?.fill(POISON_BYTE)
     this.#bytes = undefined
   }
 }
 
-let current: Loan | undefined = undefined
+let currentEncoding: ExpiringEncoding | undefined = undefined
 
-function lend(borrowed: BorrowedEncoding): Loan {
-  const loan = new Loan(borrowed)
-  current?.expire()
-  return (current = loan)
+function toExpiringEncoding(borrowed: BorrowedEncoding): ExpiringEncoding {
+  const loan = new ExpiringEncoding(borrowed)
+  currentEncoding?.expire()
+  return (currentEncoding = loan)
 }

@@ -86,7 +86,7 @@ export class Arena {
     if (slab.usedBlocks > 0 || (withRoom.length === 1 && slab.blockBytes <= this.#slabBytes)) return
     withRoom.splice(withRoom.lastIndexOf(slab), 1)
     this.#slabs[slab.index] = undefined
-    this.freeRun(address, slab.blockBytes)
+    this.freeSlabRun(address, slab.blockBytes)
   }
   /** True if this thread has allocated the block. */
   isOwn(address: number): boolean {
@@ -100,13 +100,13 @@ export class Arena {
   }
 
   /** Allocates shared memory in the name of the thread that allocated the address `beside`. Any thread can free it. */
-  allocateRun(bytes: number, beside: number): number {
+  allocateSlabRun(bytes: number, beside: number): number {
     return (
       this.#takeConsecutiveSlabs(bytes, Atomics.load(this.words, OWNERS + (beside >> this.#slabShift))) <<
       this.#slabShift
     )
   }
-  freeRun(address: number, bytes: number): void {
+  freeSlabRun(address: number, bytes: number): void {
     this.#release(address >> this.#slabShift, Math.ceil(bytes / this.#slabBytes))
   }
 
@@ -120,14 +120,14 @@ export class Arena {
     const count = Math.ceil(bytes / this.#slabBytes)
     let first = Math.ceil(TABLE_BYTES / this.#slabBytes)
     for (let index = first; index - first < count; index++) {
-      if (index < SLABS && this.#tryTake(index, taker)) continue
+      if (index < SLABS && this.#tryTakeSlab(index, taker)) continue
       this.#release(first, index - first)
       if (index === SLABS) return 0
       first = index + 1
     }
     return first
   }
-  #tryTake(index: number, taker: number): boolean {
+  #tryTakeSlab(index: number, taker: number): boolean {
     const owner = Atomics.load(this.words, OWNERS + index)
     return this.#isFree(owner) && Atomics.compareExchange(this.words, OWNERS + index, owner, taker) === owner
   }

@@ -30,7 +30,7 @@ const IS_POLLED = 2
 const IS_LENT = 4
 const COUNT_SHIFT = 3
 /** The most buffer slots that the shared counter can record as used. A higher count would overflow below zero. */
-const MAX_USED = 2 ** (31 - COUNT_SHIFT) - 1
+const MAX_USED_SLOTS = 2 ** (31 - COUNT_SHIFT) - 1
 /** The first word of a gauge that a thread is about to fill in. */
 const RESERVED = -1
 
@@ -118,7 +118,7 @@ export class Gauge {
       const word = Atomics.load(words, at + TAKEN)
       const inRing = (word & IS_LENT) === 0 ? 0 : (base as RingSealer).sealRing()
       const used = wrapped((typeof base === 'number' ? base : Atomics.load(words, at + BASE)) + (word >> COUNT_SHIFT))
-      const isRefused = (word & IS_CLOSED) !== 0 || inRing + used + count > Math.min(limit, MAX_USED)
+      const isRefused = (word & IS_CLOSED) !== 0 || inRing + used + count > Math.min(limit, MAX_USED_SLOTS)
       const next = isRefused ? word : word + (count << COUNT_SHIFT)
       if (Atomics.compareExchange(words, at + TAKEN, word, next) === word) return !isRefused
     }

@@ -46,14 +46,14 @@ const FROZEN = 1
 const CLOSED = 1
 const SEALED = 2
 const GROWN = 4
-const FLAGS = CLOSED | SEALED | GROWN
+const SEGMENT_END_FLAGS = CLOSED | SEALED | GROWN
 /** Each new segment of a growing ring has this many times the slots of the previous one. */
-const GROWTH = 4
+const SEGMENT_GROWTH_FACTOR = 4
 
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */
 const TAG_BITS = 2
 /** The share of the shared memory that one channel value may take. A larger value goes through the owner's heap. */
-const MAX_VALUE_SHARE = 1 / 16
+const MAX_ARENA_SHARE_PER_VALUE = 1 / 16
 /** Up to this many bytes, a loop copies faster than a call. */
 const MAX_LOOP_COPY_BYTES = 96
 
@@ -112,10 +112,10 @@ export class Ring {
   readonly #at: number
   readonly #capacity: number
   readonly #maxValueBytes: number
-  readonly #first: Segment
+  readonly #firstSegment: Segment
   /** The ring segments in which this thread has last found the oldest value (HEAD) and the first free slot. */
-  #front: Segment
-  #back: Segment
+  #headSegment: Segment
+  #tailSegment: Segment
   /** What `#findTail` has found: the first free position, and its cell. Later, it is a lower bound, like `#knownHead`. */
   #tail = 0
   #tailCell = 0n
@@ -135,8 +135,8 @@ export class Ring {
     this.#words = arena.words
     this.#at = address >> 2
     this.#capacity = capacity
-    this.#maxValueBytes = arena.bytes.length * MAX_VALUE_SHARE - 4
-    this.#first = this.#front = this.#back = new Segment(arena, address, 0)
+    this.#maxValueBytes = arena.bytes.length * MAX_ARENA_SHARE_PER_VALUE - 4
+    this.#firstSegment = this.#headSegment = this.#tailSegment = new Segment(arena, address, 0)
   }
   /** Allocates a ring in shared memory. Returns undefined if the arena has no room for it. */
   static create(arena: Arena, capacity: number, minCells: number = capacity): Ring | undefined {
@@ -153,30 +153,30 @@ export class Ring {
     for (let next = Atomics.load(this.#words, this.#at + NEXT); next !== 0;) {
       const { at, size } = new Segment(this.#arena, next, 0)
       next = Atomics.load(this.#words, at + NEXT)
-      this.#arena.freeRun(at << 2, HEADER_BYTES + 8 * size)
+      this.#arena.freeSlabRun(at << 2, HEADER_BYTES + 8 * size)
     }
-    this.#arena.free(this.#first.firstCell << 3)
+    this.#arena.free(this.#firstSegment.firstCell << 3)
     this.#arena.free(this.address)
   }
 
   /** Loads a position's cell into `halves`. Returns 0 if it is filled, more if it is not yet, and less if it is reused. */
-  #load({ firstCell, size, base }: Segment, position: number): number {
+  #loadCell({ firstCell, size, base }: Segment, position: number): number {
     cell[0] = Atomics.load(this.#arena.longWords, firstCell + (((position - base) >> 1) & (size - 1)))
     return (position - base + STEP - halves[STAMP]!) | 0
   }
   #head(): number {
     for (;;) {
-      const { at, base, next } = this.#front
+      const { at, base, next } = this.#headSegment
       const head = (base + (Atomics.load(this.#words, at + HEAD) & ~FROZEN)) | 0
       if (next === undefined || head !== next.base) return head
-      this.#front = next
+      this.#headSegment = next
     }
   }
   #findTail(): void {
-    const back = this.#back
+    const back = this.#tailSegment
     // A sender starts where it has stopped, and looks at TAIL only if the others are far ahead.
     let tail = this.#sent.count > 0 ? this.#tail : (back.base + Atomics.load(this.#words, back.at + TAIL)) | 0
-    for (let lag = this.#load(back, tail), steps = 1; lag <= 0; lag = this.#load(back, tail), steps++) {
+    for (let lag = this.#loadCell(back, tail), steps = 1; lag <= 0; lag = this.#loadCell(back, tail), steps++) {
       tail = lag === 0 ? (tail + STEP) | 0 : this.#head()
       if (steps !== CELLS_PER_LINE / 2) continue
       const shared = (back.base + Atomics.load(this.#words, back.at + TAIL)) | 0
@@ -184,14 +184,14 @@ export class Ring {
     }
     this.#tail = tail
     this.#tailCell = cell[0]!
-    this.#tailFlags = halves[CONTENT]! & FLAGS
+    this.#tailFlags = halves[CONTENT]! & SEGMENT_END_FLAGS
     this.#hasRoom = false
     if (this.#tailFlags !== GROWN) return
-    this.#back = back.next = new Segment(this.#arena, Atomics.load(this.#words, back.at + NEXT), tail)
+    this.#tailSegment = back.next = new Segment(this.#arena, Atomics.load(this.#words, back.at + NEXT), tail)
     this.#findTail()
   }
   #swapTail(stamp: number, content: number): boolean {
-    const { firstCell, size, base } = this.#back
+    const { firstCell, size, base } = this.#tailSegment
     halves[STAMP] = stamp
     halves[CONTENT] = content
     const at = firstCell + (((this.#tail - base) >> 1) & (size - 1))
@@ -199,14 +199,14 @@ export class Ring {
   }
   /** Tries once to close the ring's full segment and to append a larger one. False if shared memory is short. */
   #grow(): boolean {
-    const { at, size } = this.#back
+    const { at, size } = this.#tailSegment
     if (Atomics.load(this.#words, at + NEXT) === 0) {
-      const nextSize = 2 ** log2(Math.min(GROWTH * size, this.#capacity))
+      const nextSize = 2 ** log2(Math.min(SEGMENT_GROWTH_FACTOR * size, this.#capacity))
       const bytes = HEADER_BYTES + 8 * nextSize
-      const next = this.#arena.allocateRun(bytes, this.address)
+      const next = this.#arena.allocateSlabRun(bytes, this.address)
       if (next === 0) return false
       Segment.clear(this.#arena, next, next + HEADER_BYTES, nextSize)
-      if (Atomics.compareExchange(this.#words, at + NEXT, 0, next) !== 0) this.#arena.freeRun(next, bytes)
+      if (Atomics.compareExchange(this.#words, at + NEXT, 0, next) !== 0) this.#arena.freeSlabRun(next, bytes)
     }
     cell[0] = this.#tailCell
     this.#swapTail(halves[STAMP]!, halves[CONTENT]! | GROWN)
@@ -232,11 +232,11 @@ export class Ring {
   }
   /** The number of values. It is at least the number that were there throughout the call. */
   get count(): number {
-    const back = this.#back
+    const back = this.#tailSegment
     const head = this.#head()
     this.#findTail()
-    if (back !== this.#back) return this.count // HEAD may have been in a segment that this thread did not know
-    return Math.min(back === this.#front ? back.size : Infinity, (this.#tail - head) >> 1)
+    if (back !== this.#tailSegment) return this.count // HEAD may have been in a segment that this thread did not know
+    return Math.min(back === this.#headSegment ? back.size : Infinity, (this.#tail - head) >> 1)
   }
   /** How many sends or receives would not have to wait: all of them, once the ring is closed or sealed. */
   available(toSend: boolean): number {
@@ -261,7 +261,7 @@ export class Ring {
   room(reserved: number, takers?: Takers): RingOutcome {
     this.#findTail()
     if (this.#tailFlags !== 0) return outcomeOf(this.#tailFlags, 'ok')
-    const back = this.#back
+    const back = this.#tailSegment
     // HEAD only grows, so an earlier reading that leaves room saves a load from the receivers' cache line.
     const known = (this.#tail - this.#knownHead) >>> 1
     this.#hasRoom = this.#sent.count > 0 && known + reserved < this.#capacity && known < back.size
@@ -270,7 +270,7 @@ export class Ring {
     this.#freeUpTo(head)
     const count = (this.#tail - head) >> 1
     const excess = count + reserved - this.#capacity
-    const isFull = (back === this.#front ? count : (this.#tail - back.base) >> 1) >= back.size
+    const isFull = (back === this.#headSegment ? count : (this.#tail - back.base) >> 1) >= back.size
     if (excess >= 0 && (takers === undefined || isFull || excess >= takers.takers)) return 'blocked'
     if (isFull) return this.#grow() ? this.room(reserved, takers) : 'sealed'
     this.#hasRoom = true
@@ -290,11 +290,11 @@ export class Ring {
       }
       this.#hasRoom = false
       const next = (this.#tail + STEP) | 0
-      const stamp = (next - this.#back.base) | 0
+      const stamp = (next - this.#tailSegment.base) | 0
       if (!this.#swapTail(stamp, block)) continue
       this.sentInARow = this.#tail === this.#nextSent ? this.sentInARow + 1 : 1
       this.#tail = this.#nextSent = next
-      if ((stamp & (STEP * CELLS_PER_LINE - 1)) === 0) Atomics.store(this.#words, this.#back.at + TAIL, stamp)
+      if ((stamp & (STEP * CELLS_PER_LINE - 1)) === 0) Atomics.store(this.#words, this.#tailSegment.at + TAIL, stamp)
       this.#sent.push(next)
       this.#sent.push(block)
       return 'ok'
@@ -302,7 +302,7 @@ export class Ring {
   }
   /** Returns 'ok' if this call has closed the ring. */
   close(): RingOutcome {
-    return this.#end(CLOSED, FLAGS)
+    return this.#end(CLOSED, SEGMENT_END_FLAGS)
   }
   /** Returns true if this call has sealed the ring. */
   seal(): boolean {
@@ -321,19 +321,19 @@ export class Ring {
   /** Takes the next value, if `reserved` further ones stay. 'closed' means that the ring is also empty. */
   pop(into: Encoded, reserved: number): RingOutcome {
     for (;;) {
-      const front = this.#front
+      const front = this.#headSegment
       const word = Atomics.load(this.#words, front.at + HEAD)
       if ((word & FROZEN) !== 0) return 'sealed'
       const head = (front.base + word) | 0
-      const lag = this.#load(front, head)
+      const lag = this.#loadCell(front, head)
       if (lag > 0) {
-        if ((halves[CONTENT]! & GROWN) === 0) return outcomeOf(halves[CONTENT]! & FLAGS, 'blocked')
+        if ((halves[CONTENT]! & GROWN) === 0) return outcomeOf(halves[CONTENT]! & SEGMENT_END_FLAGS, 'blocked')
         this.#findTail()
-        this.#front = front.next!
+        this.#headSegment = front.next!
         continue
       }
       if (lag < 0) continue
-      const block = halves[CONTENT]! & ~FLAGS
+      const block = halves[CONTENT]! & ~SEGMENT_END_FLAGS
       if (reserved > 0 && this.count <= reserved) return 'blocked'
       this.#read(block, into)
       const next = (head + STEP) | 0
@@ -360,7 +360,8 @@ export class Ring {
   #freeze(): boolean {
     this.seal()
     const isFirst = (Atomics.or(this.#words, this.#at + HEAD, FROZEN) & FROZEN) === 0
-    for (let later = this.#first.next; later; later = later.next) Atomics.or(this.#words, later.at + HEAD, FROZEN)
+    for (let later = this.#firstSegment.next; later; later = later.next)
+      Atomics.or(this.#words, later.at + HEAD, FROZEN)
     return isFirst
   }
   /** Freezes the ring, and calls `take` after it has copied each remaining value. Only the channel's home calls this. */
@@ -368,13 +369,13 @@ export class Ring {
     this.#freeze()
     this.#findTail()
     for (
-      let position = this.#head(), segment = this.#front;
+      let position = this.#head(), segment = this.#headSegment;
       position !== this.#tail;
       position = (position + STEP) | 0
     ) {
       if (position === segment.next?.base) segment = segment.next
-      this.#load(segment, position)
-      this.#read(halves[CONTENT]! & ~FLAGS, into)
+      this.#loadCell(segment, position)
+      this.#read(halves[CONTENT]! & ~SEGMENT_END_FLAGS, into)
       take()
     }
     Atomics.store(this.#words, this.#at + IS_EMPTIED, 1)

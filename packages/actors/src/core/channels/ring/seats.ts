@@ -32,7 +32,7 @@ const HOME = 7
 const LAST_RECEIVER = 8
 const RECEIVER_CHANGES = 9
 /** The offset of two words that identify the select whose value is in this preview ring. The first is its index + 1. */
-const CLAIM = 10
+const SELECT_CLAIM_OFFSET = 10
 const HEADER_WORDS = 16
 
 // The words of a seat.
@@ -113,12 +113,12 @@ export class Seats {
     Atomics.store(this.#words, this.#at + RECEIVER_CHANGES, 0)
   }
   get claim(): readonly [at: number, word: number] | undefined {
-    const at = Atomics.load(this.#words, this.#at + CLAIM) - 1
-    return at < 0 ? undefined : [at, Atomics.load(this.#words, this.#at + CLAIM + 1)]
+    const at = Atomics.load(this.#words, this.#at + SELECT_CLAIM_OFFSET) - 1
+    return at < 0 ? undefined : [at, Atomics.load(this.#words, this.#at + SELECT_CLAIM_OFFSET + 1)]
   }
   setClaim(at: number, word: number): void {
-    Atomics.store(this.#words, this.#at + CLAIM, at + 1)
-    Atomics.store(this.#words, this.#at + CLAIM + 1, word)
+    Atomics.store(this.#words, this.#at + SELECT_CLAIM_OFFSET, at + 1)
+    Atomics.store(this.#words, this.#at + SELECT_CLAIM_OFFSET + 1, word)
   }
 
   // ── who has a seat ──────────────────────────────────────────────────────────────────────────────────────────

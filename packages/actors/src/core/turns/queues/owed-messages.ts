@@ -160,7 +160,7 @@ export class MailboxDrain {
   }
   #recordProgress(): void {
     this.progress++
-    this.#cell.core.closeStages.onOwedMessageTaken()
+    this.#cell.core.closeStages.onDrainProgress()
   }
   /** Records how many messages stay unhandled. Called just before a stopping actor's queues are emptied. */
   onStopping(): void {
