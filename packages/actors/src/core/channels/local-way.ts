@@ -8,7 +8,7 @@ import { type HeldValue, hold, offer, takeOffered } from './value.ts'
 import type { Wait } from './waiter.ts'
 import { NOTHING, type SendCall, type Way } from './way.ts'
 
-export class LocalWay implements Way<Wait> {
+export class LocalChannelAccess implements Way<Wait> {
   readonly kind = 'local'
   readonly #chan: Chan
   readonly #home: Home

@@ -63,7 +63,7 @@ export function stepEnd(state: EndState, event: EndEvent): EndStep {
     case 'exit':
       return onExit(state, event.exit)
     case 'end':
-      return onEnd(state, event.exit)
+      return onGoroutineEnded(state, event.exit)
   }
 }
 
@@ -98,7 +98,7 @@ function onExit(state: EndState, exit: Exit): EndStep {
   return [{ ...state, request: 'all' }, 'ask descendants', 'limit request', 'await descendants']
 }
 
-function onEnd(before: EndState, exit: Exit): EndStep {
+function onGoroutineEnded(before: EndState, exit: Exit): EndStep {
   const [state, ...effects]: EndStep = isYieldingToNextRun(before, exit)
     ? stepEnd(before, { type: 'dismiss' })
     : [before]

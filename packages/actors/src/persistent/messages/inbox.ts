@@ -15,7 +15,7 @@ import type { Activation } from '../activation.ts'
 import { Changes } from '../changes.ts'
 import { publishEvent } from './durable-events.ts'
 import { type CallBody, callOf, senderOf } from './message-body.ts'
-import { FAILING_TELLS_RECEIPT, TellOrder } from './tell-order.ts'
+import { FAILING_TELLS_RECEIPT, StoredTellOrder } from './tell-order.ts'
 import { scheduleOf } from '../reminders/schedule.ts'
 import { dueCall } from '../reminders/stored-reminder.ts'
 import { backoffMs } from '../../client/backoff.ts'
@@ -73,7 +73,7 @@ export class Inbox {
   /** True if the latest read has left messages in the store. */
   isBehind = false
   /** Keeps each sender's stored tells in order behind a failing one. Set only if a tell may be failing. */
-  order: TellOrder | undefined = undefined
+  order: StoredTellOrder | undefined = undefined
   readonly #activation: Activation
   /** `queued`: a read waits for its batch. `sent`: the store has it. `handling`: its page is being worked off. */
   #phase: 'idle' | 'queued' | 'sent' | 'handling' | 'closed' = 'idle'
@@ -305,7 +305,8 @@ export class Inbox {
   failed(message: StoredMessage, error: unknown): void {
     this.recordBookkeeping(changes => {
       changes.changeMessage(this.#failureOf(message, messageOf(error)))
-      if (senderOf(message) !== undefined) (this.order ??= TellOrder.empty(this.#activation)).failed(message, changes)
+      if (senderOf(message) !== undefined)
+        (this.order ??= StoredTellOrder.empty(this.#activation)).failed(message, changes)
     })
   }
   /**

@@ -33,7 +33,7 @@ const HELD_TELL_REASON = 'it waits behind an earlier tell of its sender that has
 type SenderQueue = Map<string, boolean>
 const firstTellOf = (line: SenderQueue | undefined): string | undefined => line?.keys().next().value
 
-export class TellOrder {
+export class StoredTellOrder {
   /** True while the senders' queues are being read from the store. A change to them would outdate the read. */
   isLoading = false
   readonly #activation: Activation
@@ -48,14 +48,14 @@ export class TellOrder {
     this.#activation = activation
   }
   /** Creates the tell order of a key on activation, or returns undefined if no tell of it can be failing. */
-  static of(activation: Activation, { receipts }: Claimed): TellOrder | undefined {
+  static of(activation: Activation, { receipts }: Claimed): StoredTellOrder | undefined {
     const mayFail =
       receipts.some(({ name }) => name === FAILING_TELLS_RECEIPT.name) || activation.probation?.hasSetAside === true
-    return mayFail ? new TellOrder(activation) : undefined
+    return mayFail ? new StoredTellOrder(activation) : undefined
   }
   /** Creates an empty tell order, for a key in which a stored tell is about to fail for the first time. */
-  static empty(activation: Activation): TellOrder {
-    const order = new TellOrder(activation)
+  static empty(activation: Activation): StoredTellOrder {
+    const order = new StoredTellOrder(activation)
     order.#isStale = false
     return order
   }

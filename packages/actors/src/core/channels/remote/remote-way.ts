@@ -11,7 +11,7 @@ import { NOTHING, type SendCall, type Way } from '../way.ts'
 import type { Proxy } from './proxy.ts'
 import { recordSentTo } from './send-order.ts'
 
-export class RemoteWay implements Way<Wait> {
+export class RemoteChannelAccess implements Way<Wait> {
   readonly kind = 'remote'
   readonly #chan: Chan
   constructor(chan: Chan) {
