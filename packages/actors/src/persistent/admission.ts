@@ -103,7 +103,7 @@ export class Admission {
     const { cell, commits, thread, visit } = this.#activation
     if (thread.sharing.hasView || queue !== cell.mailbox || !commits.isStored || visit !== undefined) return false
     if (!cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]?.readonly) return false
-    return (this.#readCheck ??= new ReadonlyOwnershipCheck(this.#activation)).permits()
+    return (this.#readCheck ??= new ReadonlyOwnershipCheck(this.#activation)).tryPermitRead()
   }
 
   /** The record of a failed message does not hold up the next stored one, or each would cost a round trip. */

@@ -15,7 +15,7 @@ export class ReadonlyOwnershipCheck {
   }
 
   /** True if the next readonly call may be answered from memory. Else checks that this process owns the key. */
-  permits(): boolean {
+  tryPermitRead(): boolean {
     if (this.#isReading) return false
     if (this.covered > 0) return true
     this.#isReading = true

@@ -84,7 +84,7 @@ export class ShutdownMessageDrain {
     const busy = this.#busyActorsOf(cells)
     const handle = async (cell: Cell): Promise<void> => {
       this.#actorsWithBacklog.add(cell)
-      await MailboxDrain.of(cell).handled()
+      await MailboxDrain.of(cell).waitUntilHandled()
       if (this.#core.phase.isStopping || this.#core.phase.isRetired || !this.#actorsWithBacklog.delete(cell)) return
       this.#core.closeStages.onDrainProgress()
     }
@@ -97,7 +97,7 @@ export class ShutdownMessageDrain {
     // Until a leaving node retires, other nodes keep its pinned actors and proxies busy, so do not wait for those.
     const serves = phase.isLeaving && nodes.hosting.some(({ state }) => state === 'up')
     const cells = [...all].filter(cell => mustDrainBeforeStop(cell) && !(serves && roleOf(cell) !== 'actor'))
-    await Promise.all(this.#busyActorsOf(cells).map(cell => MailboxDrain.of(cell).idle()))
+    await Promise.all(this.#busyActorsOf(cells).map(cell => MailboxDrain.of(cell).waitUntilIdle()))
     return countStartedTurns(cells)
   }
   /** Waits until the actors are idle, apart from those that only await a `ctx.pipe`, which keeps no process alive. */
@@ -144,7 +144,7 @@ export class ShutdownMessageDrain {
 
   /** Returns and forgets the actors that have left messages from before the close unhandled, each with their count. */
   takeActorsWithUnhandledMessages(): [Cell, number][] {
-    const left = Array.from(this.#actorsWithBacklog, (cell): [Cell, number] => [cell, cell.extra!.owed!.unhandled])
+    const left = Array.from(this.#actorsWithBacklog, (cell): [Cell, number] => [cell, cell.extra!.owed!.unhandledCount])
     this.#actorsWithBacklog.clear()
     return left.filter(([, count]) => count > 0)
   }

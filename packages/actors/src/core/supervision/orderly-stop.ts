@@ -56,7 +56,9 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
   let turns = 0
   for (let level = [top]; level.length > 0; level = level.flatMap(({ extra }) => extra!.children())) {
     const owed = level.map(cell => [cell, MailboxDrain.of(cell)] as const).filter(([cell]) => isBusy(cell))
-    await Promise.all(owed.map(([cell, one]) => (wait === 'idle' ? one.idle() : waitUntilHandledOrStalled(cell, one))))
+    await Promise.all(
+      owed.map(([cell, one]) => (wait === 'idle' ? one.waitUntilIdle() : waitUntilHandledOrStalled(cell, one))),
+    )
     turns += countStartedTurns(level)
     for (const cell of level) {
       if (cell.status === 'moved') away.push(calls.passOver(cell.address, wait))
@@ -71,7 +73,7 @@ export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
  * own limit.
  */
 async function waitUntilHandledOrStalled(cell: Cell, owed: MailboxDrain): Promise<void> {
-  const handled = owed.handled().then(() => true)
+  const handled = owed.waitUntilHandled().then(() => true)
   for (let before = -1; before !== owed.progress || openTurns(cell).length > 0;) {
     // A running turn counts as progress, and so does its end: after a timeout, the actor needs a moment to restart.
     before = openTurns(cell).length > 0 ? -1 : owed.progress

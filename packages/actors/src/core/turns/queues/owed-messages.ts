@@ -1,7 +1,7 @@
 // Tracks the messages that an actor must handle before an orderly end: a stop, a close or a leave.
 //
 // Invariants:
-// - Only the messages that wait at the call of `handled` are owed, so the wait for them ends under any traffic.
+// - Only the messages that wait at the call of `waitUntilHandled` are owed, so the wait for them ends under any traffic.
 // - Timers are never owed, and their turns do not make an actor busy, as a periodic timer would never let it end.
 // - Every wait ends when its actor stops or moves.
 import { Address } from '../../actors/address.ts'
@@ -103,7 +103,7 @@ export class MailboxDrain {
   }
 
   /** Resolves once the actor has handled its queued messages, then its queued jobs. A running turn is not awaited. */
-  async handled(): Promise<void> {
+  async waitUntilHandled(): Promise<void> {
     const cell = this.#cell
     this.#remainingPerQueue = queueLengthsOf(cell)
     this.#firstTurnSerial = this.#lastTurnSerial = cell.turns
@@ -132,7 +132,7 @@ export class MailboxDrain {
   waitForRunningTells(): Promise<void> {
     return this.#waitUntil(() => !this.hasRunningTell)
   }
-  idle(): Promise<void> {
+  waitUntilIdle(): Promise<void> {
     return this.#waitUntil(() => !isBusy(this.#cell))
   }
   async #waitUntil(isDone: () => boolean): Promise<void> {
@@ -164,11 +164,11 @@ export class MailboxDrain {
   }
   /** Records how many messages stay unhandled. Called just before a stopping actor's queues are emptied. */
   onStopping(): void {
-    this.#unhandledAtStop = this.unhandled
+    this.#unhandledAtStop = this.unhandledCount
   }
 
   /** How many of the messages that a stop waits for have not begun. An ask whose caller has given up does not count. */
-  get unhandled(): number {
+  get unhandledCount(): number {
     const cell = this.#cell
     if (hasStoppedOrMoved(cell)) return this.#unhandledAtStop ?? 0
     let count =
