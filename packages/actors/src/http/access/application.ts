@@ -65,9 +65,13 @@ export function copiesToHandler(handler: (request: Request) => Response | Promis
 /** Returns the headers that a request had before any middleware. */
 export function originalHeadersOf(request: IncomingMessage): IncomingHttpHeaders {
   const { rawHeaders } = request
-  const headers = new Headers()
-  for (let at = 0; at < rawHeaders.length; at += 2)
-    if (!rawHeaders[at]!.startsWith(':')) headers.append(rawHeaders[at]!, rawHeaders[at + 1]!)
+  const headers = new Map<string, string>()
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const [name, value] = [rawHeaders[at]!.toLowerCase(), rawHeaders[at + 1]!]
+    if (name.startsWith(':')) continue
+    const earlier = headers.get(name)
+    headers.set(name, earlier === undefined ? value : `${earlier}${name === 'cookie' ? '; ' : ', '}${value}`)
+  }
   const authority = request.headers[':authority']
   return { ...(authority !== undefined && { host: String(authority) }), ...Object.fromEntries(headers) }
 }
