@@ -180,3 +180,11 @@ test('serve refuses a gateway option that is not a gateway', async () => {
   const pending = Promise.resolve(the().api) as never
   await expect(serve({ gateway: pending, fetch: () => new Response() }, 0)).rejects.toThrow(/gateway is a promise/)
 })
+
+test('a body that is not UTF-8 is refused, but one with a replacement character is read', async () => {
+  const statusOf = async (...name: number[]): Promise<number> => {
+    const body = new Uint8Array([...Buffer.from('{"name":"'), ...name, ...Buffer.from('","count":1}')])
+    return (await call('/shop/put', { ...json([]), body })).status
+  }
+  expect([await statusOf(0xff), await statusOf(...Buffer.from('\uFFFD'))]).toEqual([400, 200])
+})

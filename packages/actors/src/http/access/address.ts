@@ -24,7 +24,8 @@ const isPrivate = (address: string): boolean => PRIVATE.check(address, address.i
  * that only sets the header.
  */
 export function callerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
-  const peer = incoming.address?.replace(IPV4_MAPPED, '')
+  const { address } = incoming
+  const peer = address === undefined ? undefined : withoutMapping(address)
   const hops = proxies === 0 ? undefined : reportedHops(incoming)
   if (hops === undefined || (proxies === undefined && !mayBeProxy(peer))) return peer
   if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
@@ -57,13 +58,15 @@ export function forwardedParameter(element: string, name: string): string | unde
     .trim()
 }
 
-const IPV4_MAPPED = /^::ffff:(?=\d+\.)/
+/** Returns the IPv4 address that an IPv6 address such as `::ffff:10.0.0.1` stands for, and any other as it is. */
+const withoutMapping = (address: string): string =>
+  address[0] === ':' ? address.replace(/^::ffff:(?=\d+\.)/, '') : address
 
 /** Parses an IP address and drops its port, which some proxies add and which differs for each connection. */
 function parseAddress(entry: string): string | undefined {
   const text = entry.trim().toLowerCase()
   const [, bracketed, withPort] = /^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/.exec(text) ?? []
-  const address = (bracketed ?? withPort ?? text).replace(IPV4_MAPPED, '')
+  const address = withoutMapping(bracketed ?? withPort ?? text)
   return isIP(address) === 0 ? undefined : address
 }
 

@@ -41,7 +41,7 @@ export function withExactKey(path: string, query: string | undefined): string {
  * in its key into `:/`. `Prefer: resumable` marks the calls of Troupe's clients, which never send a plain `:` in a key.
  */
 export function refuseAmbiguousKey(incoming: Incoming, path: string): void {
-  if (MERGED_URL.test(path) && incoming.header('prefer')?.includes('resumable') === true)
+  if (incoming.header('prefer')?.includes('resumable') === true && MERGED_URL.test(path))
     throw new Denied(
       400,
       'bad-request',
