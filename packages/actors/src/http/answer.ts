@@ -112,7 +112,7 @@ export function answerFrom({ status, headers: all }: Response, body: HttpAnswer[
   return { status, headers, cookies: all.getSetCookie(), body }
 }
 
-/** Converts an answer into a Response. A stream ends when the caller of `incoming` leaves. */
+/** Converts the gateway's answer into a standard Response. A streamed body ends when the client disconnects. */
 export function responseOf(
   { status, headers, cookies, body }: HttpAnswer,
   incoming: { signal(): AbortSignal },

@@ -34,7 +34,7 @@ export function callerAddress(incoming: Incoming, proxies: number | undefined): 
   return hops[last] ?? hops[last + 1] ?? peer
 }
 
-/** Like `callerAddress`, but undefined if that would rest on the guess that the peer is a proxy. */
+/** Returns the caller's IP address, or undefined if finding it means guessing that the TCP peer is a proxy. */
 export function certainAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
   const isGuessed = proxies === undefined && reportedHops(incoming) !== undefined && mayBeProxy(incoming.address)
   return isGuessed ? undefined : callerAddress(incoming, proxies ?? 0)

@@ -10,7 +10,7 @@ import { requestOf } from '../incoming.ts'
 import { markAsCopy } from './copies.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
-/** The body of a POST: no arguments. Middleware may expect that a call has a JSON body. */
+/** The body of a POST that is replayed through middleware: an empty argument list, as middleware may expect JSON. */
 const CALL_BODY = '[]'
 const CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(CALL_BODY.length) }
 /** The headers that describe a request's body. The request that is replayed through middleware has no body. */
@@ -18,9 +18,9 @@ const BODY_HEADER = /^(content-(type|length|encoding)|transfer-encoding|expect)$
 
 interface ResponseHead {
   readonly status: number
-  /** The values of `set-cookie`. */
+  /** The values of the response's `set-cookie` headers. */
   readonly cookies: readonly string[]
-  /** The value of `retry-after`. */
+  /** The value of the response's `retry-after` header. */
   readonly retryAfter: string | undefined
 }
 /**
@@ -81,7 +81,7 @@ function headersOf(method: string, given: IncomingHttpHeaders, more: IncomingHtt
   return { ...Object.fromEntries(kept), ...more, ...(method === 'POST' && CALL_HEADERS) }
 }
 
-/** Resolves when the server's listeners have responded, and discards the bytes. Rejects if they do not respond. */
+/** Runs a synthetic request through the server's listeners, and resolves with the response's head, or rejects. */
 async function dispatch(server: Server, request: IncomingMessage): Promise<ResponseHead> {
   const response = new ServerResponse(request)
   const output = new Writable({ decodeStrings: false, write: (_chunk, _encoding, done) => done() }).on(

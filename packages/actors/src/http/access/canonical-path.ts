@@ -10,7 +10,7 @@ import { decodeSegment } from './access-control.ts'
 export const UNUSUAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))|troupe-key/
 /** Marks the URL of a redirect to a canonical path. A proxy that decodes paths would otherwise cause a loop. */
 export const REDIRECTED_PARAMETER = 'troupe-redirected'
-/** An escaped slash in a key that is not beside `.` or `..`, which a URL would resolve. */
+/** Matches an escaped slash in a key that is safe to decode: one beside `.` or `..` would become a path step. */
 const HARMLESS_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
 /** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */
 const NAME_ESCAPES = /%(?:2[46BC]|3[ABD]|40)/g
@@ -24,7 +24,7 @@ export function canonicalPath(path: string): string {
   const name = key.pop()?.replaceAll(NAME_ESCAPES, decodeURIComponent)
   if (name === undefined) return door!
   if (key.length === 0) return `${door}/${name}`
-  // no URL can have the keys '', '.' and '..' as a segment, and no other key has a plain `@`
+  // the keys '', '.' and '..' cannot be URL segments, so they are marked with `@`, which is escaped in all other keys
   return `${door}/${key
     .join('%2F')
     .replaceAll(HARMLESS_SLASH, '/')
@@ -49,7 +49,7 @@ export function mountPathOf(url: string, target: string, base: string): string {
   return URL.parse(prefix, 'http://localhost')?.pathname.replaceAll(/\/+/g, '/').slice(0, -1) ?? base
 }
 
-/** Returns all that some framework could take for a segment of a URL's path: decoded, and in lower case. */
+/** Returns the segments that any framework could see in a URL's path: decoded, and in lower case. */
 export const segmentsOf = (url: string): string[] =>
   unescape(pathOfUrl(url))
     .toLowerCase()

@@ -10,16 +10,16 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Incoming } from '../incoming.ts'
 import { segmentsOf, UNUSUAL_URL } from './canonical-path.ts'
 
-/** The header with a request's random ids. Each loaded copy of this module adds its own. */
+/** The header by which a gateway finds the node:http request behind a Request. Each copy of this module adds an id. */
 const CARRIER_HEADER = 'troupe-carrier'
 
-/** The marked requests whose responses are still open, by id. */
+/** The open node:http requests that were given an id header, by that id. */
 const marked = new Map<string, IncomingMessage>()
 const originalUrls = new WeakMap<IncomingMessage, string>()
-/** The doors of all gateways, and the last segments of their bases. An empty base is a segment of every URL. */
+/** The path segments that show that a URL may be for a gateway: door names, and the last segment of each base path. */
 const gatewaySegments = new Set<string>()
 
-/** From now on, marks the requests for feeds, and those with unusual URLs that name this base or one of these doors. */
+/** Starts adding an id header to requests for feeds, and to non-canonical URLs for this base or these doors. */
 export function watchServers(feedsPath: string, base: string, doors: readonly string[]): void {
   const isWatching = gatewaySegments.size > 0
   for (const name of [base, ...doors]) gatewaySegments.add(segmentsOf(name).at(-1)!)
@@ -39,15 +39,15 @@ export function watchServers(feedsPath: string, base: string, doors: readonly st
   })
 }
 
-/** Returns the request of node:http that has brought `incoming`, if the framework has passed it or it is marked. */
+/** Returns the node:http request behind `incoming`, if the framework has passed it or its id header leads to it. */
 export function carrierOf(incoming: Incoming): IncomingMessage | undefined {
   if (incoming.carrier !== undefined) return incoming.carrier
   const ids = incoming.header(CARRIER_HEADER)?.split(/,\s*/)
   return ids?.map(id => marked.get(id)).findLast(request => request !== undefined)
 }
-/** True if a server of node:http has marked the request, even if its caller has left since. */
+/** True if the request has the id header that a node:http server adds, even if its client has disconnected since. */
 export const isMarked = (incoming: Incoming): boolean => incoming.header(CARRIER_HEADER) !== undefined
 
-/** Returns the URL that the first middleware has seen. */
+/** Returns the request's URL as it arrived, before any middleware has rewritten it. */
 export const originalUrlOf = (request: IncomingMessage): string =>
   originalUrls.get(request) ?? (request as { originalUrl?: string }).originalUrl ?? request.url ?? '/'

@@ -19,7 +19,7 @@ interface Check {
   readonly id: string
   /** The path at which the replayed request must arrive, with the gateway's base. */
   readonly target: string
-  /** The start of `target`, up to the name of the door. */
+  /** The start of the replayed request's path, up to and including the name of the door. */
   readonly door: string
   /** True for a WebSocket upgrade, which the middleware sees only through this replayed request. */
   readonly isUpgrade: boolean
@@ -29,7 +29,7 @@ type Marked = { [CHECK]?: Check } | undefined
 
 const currentCheck = new AsyncLocalStorage<Check | undefined>()
 
-/** Marks a synthetic request as the replayed request that is being sent. */
+/** Tags a synthetic request with the running middleware check, so that the gateway recognizes it when it comes back. */
 export const markAsCopy = <R extends object>(request: R): R =>
   Object.assign(request, { [CHECK]: currentCheck.getStore() })
 
@@ -41,7 +41,7 @@ export class Copies {
     this.#base = base
   }
 
-  /** Runs `send`, which gets the copy's header. Resolves with its result, and with the copy if that has reached `path`. */
+  /** Replays a request through middleware by `send`. Resolves with its result, and the request if it reached `path`. */
   async track<T>(
     path: string,
     isUpgrade: boolean,
@@ -83,9 +83,9 @@ function checkWithoutHeader(incoming: Incoming): Check | undefined {
   const { carrier } = incoming
   const ofCarrier = (carrier as Marked)?.[CHECK]
   if (ofCarrier !== undefined && incoming instanceof NodeIncoming) return ofCarrier
-  // the request of a server shows by itself whether it is a copy, even if a queue resumes it in another's context
+  // for a server's request, trust its own tag and not the async context, which a queue may take from another request
   const check = (carrier?.socket as { server?: unknown } | undefined)?.server ? ofCarrier : currentCheck.getStore()
   if (check === undefined || incoming.isLocal === true) return undefined
-  // middleware may read another door while it has a copy, such as one with sessions. A POST may be the copy, redirected
+  // middleware may read another door during a check, which is no replayed request. A POST may be a redirected one
   return incoming.method === 'POST' || `${pathOfUrl(incoming.target)}/`.startsWith(check.door) ? check : undefined
 }

@@ -12,18 +12,18 @@ import { discardReply } from '../calls/streamed-reply.ts'
 import { Denied, notRun } from '../problem.ts'
 import type { AuthorizedRequest } from './access-control.ts'
 
-/** How long a verdict of `enter` holds for a streamed reply, and how long a value waits for the next verdict. */
+/** How long a passed `enter` check stays valid for a streamed reply, and how long a value waits for the next check. */
 const RECHECK_MS = 250
 
 interface EnterOptions {
-  /** The actor's ref, if a certain replica of it must decide. */
+  /** The ref of the replica that must run the `enter` check, if it may not be just any. */
   readonly ref?: ActorRef
   readonly deadline?: number
-  /** The caller's session token, so that an available actor knows of a `join` that the caller has seen. */
+  /** The caller's session token, so that the `enter` check of an `available` actor sees the caller's earlier writes. */
   readonly session?: string | undefined
 }
 
-/** Resolves if the door has no `enter`, or that handler admits the caller. Otherwise the request has not run. */
+/** Runs the door's `enter` check, if it has one. Rejects if the actor does not admit the caller. */
 export async function enter(request: AuthorizedRequest, options: EnterOptions = {}): Promise<void> {
   const { door, who: caller } = request
   if (door.enter === undefined) return
@@ -45,7 +45,7 @@ export async function enter(request: AuthorizedRequest, options: EnterOptions = 
   discardReply(reply)
   if (reply === false || reply === null) throw new Denied(403, 'forbidden', 'this is not for you')
 }
-/** True if `enter` has rejected because of its handler, and not because the actor has not answered. */
+/** True if the `enter` check has failed because its handler refused, and not because the actor did not answer. */
 export const isRefusalOfEnter = (error: unknown): boolean =>
   error instanceof Denied || (error instanceof Error && error.cause instanceof TroupeError && error.cause.ran === 'yes')
 

@@ -13,7 +13,7 @@ export const KEY_PARAMETER = 'troupe-key'
 const IN_QUERY = /(?:^|&)troupe-key=([^&]*)/
 /** Matches a path that has nothing in the place of its key, as after `/cart/${id}/items` with an empty id. */
 const EMPTY_KEY = /^[^/]*\/\/[^/]*$/
-/** Matches a path whose key has a colon and a single slash. */
+/** Matches a path whose key contains `:/`, which is what remains of a URL's `://` after a proxy has merged slashes. */
 const MERGED_URL = /:\/[^/]+\//
 
 const withoutExtraSlashes = (key: string): string => key.split(/[/\\]/).filter(Boolean).join('/')

@@ -36,22 +36,22 @@ const MAX_PASSED = 1_000
 const MAX_PASSED_CHARS = 2 ** 18
 /** How long a request with a non-canonical path waits for its middleware check, which may be queued behind it. */
 const RESPELLED_TIMEOUT_MS = 2_000
-/** The seconds after which a client asks again, if the application's 429 names none. */
+/** The Retry-After in seconds that a client gets, if the application's middleware answers 429 without one. */
 const DEFAULT_RETRY_AFTER = 5
 
 export interface MiddlewareDeps {
-  /** The gateway's option `base`. */
+  /** The path prefix under which the gateway serves its doors: its option `base`. */
   readonly base: string
   readonly copies: Copies
   /** The gateway's limit on the calls per second of one caller. */
   readonly rate: number
-  /** Returns the path of a target below the base, and its query. Throws Denied. */
+  /** Splits a request's URL into its path relative to the gateway's base, and its query. Throws Denied. */
   pathOf(target: string): [path: string, query: string | undefined]
   /** Returns true if this gateway serves the path, which is relative to the base. */
   serves(path: string): boolean
   /** Returns true if the door of this name has the handler or event. */
   exposes(door: string, name: string): boolean
-  /** Returns true for a server of `serve`, which has no middleware. */
+  /** Returns true for an HTTP server that Troupe's `serve` has created, which has no application middleware. */
   isOwnServer(server: Server): boolean
   warn(text: string): void
 }
@@ -91,14 +91,14 @@ interface Copy {
 
 export class MiddlewareChecks {
   readonly #deps: MiddlewareDeps
-  /** The request names for which a middleware check has passed, or for which a warning has been logged. */
+  /** The door and handler names for which a middleware check has passed, or for which a warning has been logged. */
   readonly #checkedRequestNames = new Set<string>()
 
   constructor(deps: MiddlewareDeps) {
     this.#deps = deps
   }
 
-  /** Returns true if middleware has seen this request at another spelling of `path` than the canonical one. */
+  /** True if middleware has seen this request at a non-canonical spelling of `path`, and so may have missed it. */
   isRespelled(incoming: Incoming, path: string): boolean {
     if (incoming.isMessage === true || incoming.isLocal === true) return false
     const url = urlOf(incoming)
@@ -127,26 +127,26 @@ export class MiddlewareChecks {
       )
       throw new Denied(400, 'bad-request', `a proxy changes the path ${canonical}; the server's log says what to do`)
     }
-    // the location is relative, as the framework may have stripped a prefix
+    // redirect to a relative URL, as the framework may have stripped a prefix from the path
     const depth = pathOfUrl(incoming.target).slice(this.#deps.base.length).split('/').length - 2
     const location = `./${'../'.repeat(depth)}${canonical}?${query ? `${query}&` : ''}${REDIRECTED_PARAMETER}`
     const body = `write this path as ${canonical}, with its key as encodeURIComponent gives it\n`
     return { status: 308, headers: { location, 'content-type': 'text/plain' }, body }
   }
 
-  /** Passes the upgrade of a WebSocket at `path`, and returns the check for its messages. Rejects with Denied. */
+  /** Runs a WebSocket upgrade through the middleware, and returns the check for its messages. Rejects with Denied. */
   async passUpgrade(server: Server, upgrade: IncomingMessage, path: string): Promise<Passed & { check: MessageCheck }> {
     const send = copiesToServer(server, upgrade.socket, upgrade.headers)
     const route = { send, mountPath: this.#deps.base, query: queryOfUrl(upgrade.url!) }
     const passed = await this.#pass(route, { method: 'GET', path, subject: 'a WebSocket', isUpgrade: true })
     return { ...passed, check: this.#checkOfMessages(route) }
   }
-  /** Returns the check for the feeds of an event stream, or undefined if they need none. Throws Denied. */
+  /** Returns the middleware check for the feeds of an event stream, or undefined if they need none. Throws Denied. */
   forStream(incoming: Incoming): MessageCheck | undefined {
     const route = this.#routeOf(incoming)
     if (typeof route !== 'string') return this.#checkOfMessages(route)
     if (route === 'own') return undefined
-    // a marked request has no carrier only if its caller has left
+    // a request with an id header lacks its node:http request only if its client has disconnected
     if (!isMarked(incoming))
       this.#warnOnce(
         'an unknown application',
@@ -164,12 +164,12 @@ export class MiddlewareChecks {
     const [path, query] = this.#deps.pathOf(incoming.target)
     const route = this.#routeOf(incoming)
     if (typeof route === 'string') return undefined
-    // the route has the query of a request, but not that of a message
+    // the replay route already has an HTTP request's query, but a WebSocket message brings its own
     const copy = { method: 'POST', path: canonicalPath(path), query: incoming.isMessage === true ? query : undefined }
     return (await this.#pass(route, copy)).incoming
   }
 
-  /** Returns 'own' if no middleware stands before the gateway, and 'unknown' if the application is out of reach. */
+  /** Returns how to replay a request through middleware: 'own' if there is none, 'unknown' if it cannot be reached. */
   #routeOf(incoming: Incoming): Route | 'own' | 'unknown' {
     if (incoming.isLocal === true) return 'own'
     const carrier = carrierOf(incoming)
@@ -192,7 +192,7 @@ export class MiddlewareChecks {
   #checkOfMessages(route: Route): MessageCheck {
     const passed = new Map<string, Promise<Passed>>()
     let passedChars = 0
-    // the caller is not known before its check, so the connection as a whole gets the rate of one caller
+    // the caller is unknown before the middleware has run, so the whole connection gets the rate limit of one caller
     const limiter = new Limiter({ rate: this.#deps.rate })
     const check: MessageCheck = async (method, target, authorization) => {
       const [path, query] = this.#deps.pathOf(this.#deps.base + target)
@@ -208,7 +208,7 @@ export class MiddlewareChecks {
               headers: { ...headers, accept: 'text/event-stream' },
               subject: 'a feed',
             }
-      // admission refuses all unknown names of a door. One copy shows whether the caller may learn even that
+      // all unknown handler names of a door are refused alike, so one middleware check serves for all of them
       const [door, name] = [copy.path.split('/', 1)[0]!, copy.path.slice(copy.path.lastIndexOf('/') + 1)]
       const isKnown = this.#deps.exposes(door, decodeURIComponent(name))
       const key = JSON.stringify(isKnown ? copy : [door, authorization])
@@ -231,7 +231,7 @@ export class MiddlewareChecks {
         if (!isKept && passed.delete(key)) passedChars -= key.length
       }
     }
-    // checks run side by side, but end in order, so that messages keep theirs
+    // middleware checks run concurrently, but resolve in order, so that the connection's messages keep their order
     let previous: Promise<unknown> = Promise.resolve()
     return (...message) => {
       const result = check(...message)
@@ -258,7 +258,7 @@ export class MiddlewareChecks {
       if (incoming instanceof WebIncoming) incoming.address ??= route.address
       return { incoming, cookies }
     }
-    // Next.js redirects a path with `//` before any middleware runs, and so to another key
+    // Next.js redirects a path with `//` before any middleware runs, which would change the key. So escape the slashes
     const escaped = status === 308 && path.includes('//') ? withoutDoubleSlashes(path) : path
     if (escaped !== path) return await this.#pass(route, { ...copy, path: escaped })
     if (subject !== undefined && !isLoginRefusal(status))
@@ -287,7 +287,7 @@ function urlOf(incoming: Incoming): string {
   const carrier = carrierOf(incoming)
   return carrier === undefined ? incoming.target : originalUrlOf(carrier)
 }
-/** True if a route of the application has made the request, as the caller's `url` does not name its door and handler. */
+/** True if an application route has forwarded the request: the client's `url` names no door and handler. */
 function isFromOtherRoute(url: string, path: string): boolean {
   const [door = '', ...rest] = path.split('/')
   const named = segmentsOf(url)
