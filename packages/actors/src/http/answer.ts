@@ -3,7 +3,7 @@
 // Invariant: a stream is read no faster than the caller takes it, and ends when the caller disconnects.
 import type { ServerResponse } from 'node:http'
 import { PIECE_CHARS, piecesOf, STALL_TIMEOUT_MS } from './feeds/event-sink.ts'
-import { isReset } from './calls/body.ts'
+import { isHttp2StreamReset } from './calls/body.ts'
 import { closeIfBodyPending, discardHttp2Body } from './calls/unread-body.ts'
 
 interface Stream extends AsyncIterable<string | Uint8Array> {
@@ -40,7 +40,7 @@ export function writeAnswer(answer: HttpAnswer, to: ServerResponse): void {
 function writeOrThrow(answer: HttpAnswer, to: ServerResponse): void {
   const { status, headers, cookies, body } = answer
   const { req } = to
-  if (to.destroyed || isReset(req)) return discardBody(body)
+  if (to.destroyed || isHttp2StreamReset(req)) return discardBody(body)
   if (req.httpVersionMajor === 1) closeIfBodyPending(req, req.socket ?? to.socket, answer)
   else if (!req.complete) to.once('finish', () => discardHttp2Body(req))
   for (const cookie of cookies ?? []) to.appendHeader('set-cookie', cookie)

@@ -6,17 +6,18 @@ import { BlockList, isIP } from 'node:net'
 import type { Incoming } from '../incoming.ts'
 
 /** Loopback, private, link-local and shared (RFC 6598) addresses. */
-const PRIVATE = new BlockList()
-PRIVATE.addSubnet('127.0.0.0', 8)
-PRIVATE.addSubnet('10.0.0.0', 8)
-PRIVATE.addSubnet('172.16.0.0', 12)
-PRIVATE.addSubnet('192.168.0.0', 16)
-PRIVATE.addSubnet('169.254.0.0', 16)
-PRIVATE.addSubnet('100.64.0.0', 10)
-PRIVATE.addAddress('::1', 'ipv6')
-PRIVATE.addSubnet('fc00::', 7, 'ipv6')
-PRIVATE.addSubnet('fe80::', 10, 'ipv6')
-const isPrivate = (address: string): boolean => PRIVATE.check(address, address.includes(':') ? 'ipv6' : 'ipv4')
+const PRIVATE_ADDRESS_RANGES = new BlockList()
+PRIVATE_ADDRESS_RANGES.addSubnet('127.0.0.0', 8)
+PRIVATE_ADDRESS_RANGES.addSubnet('10.0.0.0', 8)
+PRIVATE_ADDRESS_RANGES.addSubnet('172.16.0.0', 12)
+PRIVATE_ADDRESS_RANGES.addSubnet('192.168.0.0', 16)
+PRIVATE_ADDRESS_RANGES.addSubnet('169.254.0.0', 16)
+PRIVATE_ADDRESS_RANGES.addSubnet('100.64.0.0', 10)
+PRIVATE_ADDRESS_RANGES.addAddress('::1', 'ipv6')
+PRIVATE_ADDRESS_RANGES.addSubnet('fc00::', 7, 'ipv6')
+PRIVATE_ADDRESS_RANGES.addSubnet('fe80::', 10, 'ipv6')
+const isPrivateAddress = (address: string): boolean =>
+  PRIVATE_ADDRESS_RANGES.check(address, address.includes(':') ? 'ipv6' : 'ipv4')
 
 /**
  * Returns the caller's address. `proxies` is the number of proxies in front of the server. By default, every hop with a
@@ -30,16 +31,16 @@ export function callerAddress(incoming: Incoming, proxies: number | undefined): 
   if (hops === undefined || (proxies === undefined && !mayBeProxy(peer))) return peer
   if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
   // a hop that is not an address ends the search: the caller may have written the entries before it
-  const last = hops.findLastIndex(hop => hop === undefined || !isPrivate(hop))
+  const last = hops.findLastIndex(hop => hop === undefined || !isPrivateAddress(hop))
   return hops[last] ?? hops[last + 1] ?? peer
 }
 
 /** Returns the caller's IP address, or undefined if finding it means guessing that the TCP peer is a proxy. */
-export function certainAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
+export function trustedCallerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
   const isGuessed = proxies === undefined && reportedHops(incoming) !== undefined && mayBeProxy(incoming.address)
   return isGuessed ? undefined : callerAddress(incoming, proxies ?? 0)
 }
-const mayBeProxy = (peer: string | undefined): boolean => peer === undefined || isPrivate(peer)
+const mayBeProxy = (peer: string | undefined): boolean => peer === undefined || isPrivateAddress(peer)
 
 /** The addresses that proxies report, the caller's first. An entry that is no address is undefined. */
 function reportedHops(incoming: Incoming): readonly (string | undefined)[] | undefined {
@@ -72,7 +73,7 @@ function parseAddress(entry: string): string | undefined {
 
 /** Returns the network that the limits count as one caller. A public IPv6 caller can choose any address of its /64. */
 export function networkOf(address: string): string {
-  if (!address.includes(':') || isIP(address) !== 6 || isPrivate(address)) return address
+  if (!address.includes(':') || isIP(address) !== 6 || isPrivateAddress(address)) return address
   const [head = [], tail = []] = address.split('::').map(half => (half === '' ? [] : half.split(':')))
   const groups = [...head, ...Array.from({ length: 8 - head.length - tail.length }, () => '0'), ...tail]
   const prefix = groups.slice(0, 4).map(group => Number.parseInt(group, 16).toString(16))

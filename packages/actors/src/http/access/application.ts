@@ -7,14 +7,14 @@ import type { Socket } from 'node:net'
 import { Writable } from 'node:stream'
 import { within } from '../../runtime/offload/time-limit.ts'
 import { requestOf } from '../incoming.ts'
-import { markAsCopy } from './copies.ts'
+import { markAsReplayed } from './copies.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
 /** The body of a POST that is replayed through middleware: an empty argument list, as middleware may expect JSON. */
-const CALL_BODY = '[]'
-const CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(CALL_BODY.length) }
+const EMPTY_CALL_BODY = '[]'
+const EMPTY_CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(EMPTY_CALL_BODY.length) }
 /** The headers that describe a request's body. The request that is replayed through middleware has no body. */
-const BODY_HEADER = /^(content-(type|length|encoding)|transfer-encoding|expect)$/
+const BODY_HEADER_PATTERN = /^(content-(type|length|encoding)|transfer-encoding|expect)$/
 
 interface ResponseHead {
   readonly status: number
@@ -27,10 +27,10 @@ interface ResponseHead {
  * Gives the application a copy of one real request, with another method, URL and further headers. Rejects if there is
  * no response in time.
  */
-export type SendCopy = (method: string, url: string, more: IncomingHttpHeaders) => Promise<ResponseHead>
+export type SendReplayedRequest = (method: string, url: string, more: IncomingHttpHeaders) => Promise<ResponseHead>
 
 /** Replayed requests use the real socket, from which middleware may read an address or a certificate. */
-export function copiesToServer(server: Server, socket: Socket, given: IncomingHttpHeaders): SendCopy {
+export function createServerReplayer(server: Server, socket: Socket, given: IncomingHttpHeaders): SendReplayedRequest {
   return (method, url, more) => {
     const headers = headersOf(method, given, more)
     const request = Object.assign(new IncomingMessage(socket), {
@@ -43,18 +43,21 @@ export function copiesToServer(server: Server, socket: Socket, given: IncomingHt
       rawHeaders: Object.entries(headers).flatMap(([name, value]) => [name, String(value)]),
       complete: true,
     })
-    if (method === 'POST') request.push(CALL_BODY)
+    if (method === 'POST') request.push(EMPTY_CALL_BODY)
     request.push(null)
-    return dispatch(server, markAsCopy(request))
+    return dispatch(server, markAsReplayed(request))
   }
 }
 
-export function copiesToHandler(handler: (request: Request) => Response | Promise<Response>, real: Request): SendCopy {
+export function createHandlerReplayer(
+  handler: (request: Request) => Response | Promise<Response>,
+  real: Request,
+): SendReplayedRequest {
   const { origin } = new URL(real.url)
   return async (method, url, more) => {
     const headers = headersOf(method, Object.fromEntries(real.headers), more)
-    const request = requestOf(origin + url, { method, body: method === 'POST' ? CALL_BODY : null }, headers)
-    const response = await within(RESPONSE_TIMEOUT_MS, Promise.resolve(handler(markAsCopy(request))))
+    const request = requestOf(origin + url, { method, body: method === 'POST' ? EMPTY_CALL_BODY : null }, headers)
+    const response = await within(RESPONSE_TIMEOUT_MS, Promise.resolve(handler(markAsReplayed(request))))
     if (response === undefined) throw new Error('the application has not answered')
     response.body?.cancel().catch(() => {})
     const retryAfter = response.headers.get('retry-after') ?? undefined
@@ -77,8 +80,8 @@ export function originalHeadersOf(request: IncomingMessage): IncomingHttpHeaders
 }
 
 function headersOf(method: string, given: IncomingHttpHeaders, more: IncomingHttpHeaders): IncomingHttpHeaders {
-  const kept = Object.entries(given).filter(([name]) => !BODY_HEADER.test(name))
-  return { ...Object.fromEntries(kept), ...more, ...(method === 'POST' && CALL_HEADERS) }
+  const kept = Object.entries(given).filter(([name]) => !BODY_HEADER_PATTERN.test(name))
+  return { ...Object.fromEntries(kept), ...more, ...(method === 'POST' && EMPTY_CALL_HEADERS) }
 }
 
 /** Runs a synthetic request through the server's listeners, and resolves with the response's head, or rejects. */

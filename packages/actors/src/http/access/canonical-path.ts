@@ -7,13 +7,13 @@ import { unescape } from 'node:querystring'
 import { decodeSegment } from './access-control.ts'
 
 /** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. Or it names an exact key. */
-export const UNUSUAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))|troupe-key/
+export const MAYBE_NON_CANONICAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))|troupe-key/
 /** Marks the URL of a redirect to a canonical path. A proxy that decodes paths would otherwise cause a loop. */
 export const REDIRECTED_PARAMETER = 'troupe-redirected'
 /** Matches an escaped slash in a key that is safe to decode: one beside `.` or `..` would become a path step. */
-const HARMLESS_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
+const SAFELY_DECODABLE_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
 /** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */
-const NAME_ESCAPES = /%(?:2[46BC]|3[ABD]|40)/g
+const HANDLER_NAME_ESCAPES = /%(?:2[46BC]|3[ABD]|40)/g
 /** Matches the usual canonical paths, which need no rewriting. Their keys are words, or email addresses with `%40`. */
 const PLAIN_PATH = /^[\w-]+\/(?:\w(?:[\w.-]|%40)*\/)?[\w-]+$/
 
@@ -21,13 +21,13 @@ const PLAIN_PATH = /^[\w-]+\/(?:\w(?:[\w.-]|%40)*\/)?[\w-]+$/
 export function canonicalPath(path: string): string {
   if (PLAIN_PATH.test(path)) return path
   const [door, ...key] = path.split('/').map(part => encodeURIComponent(decodeSegment(part).toWellFormed()))
-  const name = key.pop()?.replaceAll(NAME_ESCAPES, decodeURIComponent)
+  const name = key.pop()?.replaceAll(HANDLER_NAME_ESCAPES, decodeURIComponent)
   if (name === undefined) return door!
   if (key.length === 0) return `${door}/${name}`
   // the keys '', '.' and '..' cannot be URL segments, so they are marked with `@`, which is escaped in all other keys
   return `${door}/${key
     .join('%2F')
-    .replaceAll(HARMLESS_SLASH, '/')
+    .replaceAll(SAFELY_DECODABLE_SLASH, '/')
     .replace(/^\.{0,2}$/, '@$&')}/${name}`
 }
 

@@ -8,45 +8,45 @@ import { randomUUID } from 'node:crypto'
 import { subscribe } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Incoming } from '../incoming.ts'
-import { segmentsOf, UNUSUAL_URL } from './canonical-path.ts'
+import { segmentsOf, MAYBE_NON_CANONICAL_URL } from './canonical-path.ts'
 
 /** The header by which a gateway finds the node:http request behind a Request. Each copy of this module adds an id. */
-const CARRIER_HEADER = 'troupe-carrier'
+const NODE_REQUEST_ID_HEADER = 'troupe-carrier'
 
 /** The open node:http requests that were given an id header, by that id. */
-const marked = new Map<string, IncomingMessage>()
+const markedRequestsById = new Map<string, IncomingMessage>()
 const originalUrls = new WeakMap<IncomingMessage, string>()
 /** The path segments that show that a URL may be for a gateway: door names, and the last segment of each base path. */
 const gatewaySegments = new Set<string>()
 
 /** Starts adding an id header to requests for feeds, and to non-canonical URLs for this base or these doors. */
-export function watchServers(feedsPath: string, base: string, doors: readonly string[]): void {
+export function startMarkingRequests(feedsPath: string, base: string, doors: readonly string[]): void {
   const isWatching = gatewaySegments.size > 0
   for (const name of [base, ...doors]) gatewaySegments.add(segmentsOf(name).at(-1)!)
   if (isWatching) return
   subscribe('http.server.request.start', message => {
     const { request, response } = message as { request: IncomingMessage; response: ServerResponse }
     const { url = '/' } = request
-    const isUnusual = UNUSUAL_URL.test(url) && segmentsOf(url).some(segment => gatewaySegments.has(segment))
+    const isUnusual = MAYBE_NON_CANONICAL_URL.test(url) && segmentsOf(url).some(segment => gatewaySegments.has(segment))
     if (!isUnusual && !url.includes(feedsPath)) return
     const id = randomUUID()
-    const before = request.headers[CARRIER_HEADER]
-    request.headers[CARRIER_HEADER] = before === undefined ? id : `${String(before)}, ${id}`
-    request.rawHeaders.push(CARRIER_HEADER, id)
+    const before = request.headers[NODE_REQUEST_ID_HEADER]
+    request.headers[NODE_REQUEST_ID_HEADER] = before === undefined ? id : `${String(before)}, ${id}`
+    request.rawHeaders.push(NODE_REQUEST_ID_HEADER, id)
     originalUrls.set(request, url)
-    marked.set(id, request)
-    response.once('close', () => marked.delete(id))
+    markedRequestsById.set(id, request)
+    response.once('close', () => markedRequestsById.delete(id))
   })
 }
 
 /** Returns the node:http request behind `incoming`, if the framework has passed it or its id header leads to it. */
-export function carrierOf(incoming: Incoming): IncomingMessage | undefined {
+export function nodeRequestOf(incoming: Incoming): IncomingMessage | undefined {
   if (incoming.carrier !== undefined) return incoming.carrier
-  const ids = incoming.header(CARRIER_HEADER)?.split(/,\s*/)
-  return ids?.map(id => marked.get(id)).findLast(request => request !== undefined)
+  const ids = incoming.header(NODE_REQUEST_ID_HEADER)?.split(/,\s*/)
+  return ids?.map(id => markedRequestsById.get(id)).findLast(request => request !== undefined)
 }
 /** True if the request has the id header that a node:http server adds, even if its client has disconnected since. */
-export const isMarked = (incoming: Incoming): boolean => incoming.header(CARRIER_HEADER) !== undefined
+export const hasNodeRequestId = (incoming: Incoming): boolean => incoming.header(NODE_REQUEST_ID_HEADER) !== undefined
 
 /** Returns the request's URL as it arrived, before any middleware has rewritten it. */
 export const originalUrlOf = (request: IncomingMessage): string =>

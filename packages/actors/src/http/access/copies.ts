@@ -11,11 +11,11 @@ import { type Incoming, NodeIncoming } from '../incoming.ts'
 import { pathOfUrl } from './canonical-path.ts'
 
 /** The header with a replayed request's random id. It survives a framework that builds a request of its own. */
-const CHECK_HEADER = 'troupe-check'
-const CHECK = Symbol('check')
+const REPLAY_ID_HEADER = 'troupe-check'
+const MIDDLEWARE_CHECK_KEY = Symbol('check')
 
 /** The progress of one replayed request through the application's middleware. */
-interface Check {
+interface MiddlewareCheck {
   readonly id: string
   /** The path at which the replayed request must arrive, with the gateway's base. */
   readonly target: string
@@ -25,17 +25,17 @@ interface Check {
   readonly isUpgrade: boolean
   arrived?: Incoming | undefined
 }
-type Marked = { [CHECK]?: Check } | undefined
+type RequestWithCheck = { [MIDDLEWARE_CHECK_KEY]?: MiddlewareCheck } | undefined
 
-const currentCheck = new AsyncLocalStorage<Check | undefined>()
+const currentCheck = new AsyncLocalStorage<MiddlewareCheck | undefined>()
 
 /** Tags a synthetic request with the running middleware check, so that the gateway recognizes it when it comes back. */
-export const markAsCopy = <R extends object>(request: R): R =>
-  Object.assign(request, { [CHECK]: currentCheck.getStore() })
+export const markAsReplayed = <R extends object>(request: R): R =>
+  Object.assign(request, { [MIDDLEWARE_CHECK_KEY]: currentCheck.getStore() })
 
-export class Copies {
+export class ReplayedRequests {
   readonly #base: string
-  readonly #running = new Map<string, Check>()
+  readonly #runningChecks = new Map<string, MiddlewareCheck>()
 
   constructor(base: string) {
     this.#base = base
@@ -49,12 +49,12 @@ export class Copies {
   ): Promise<[result: T, arrived: Incoming | undefined]> {
     const id = randomUUID()
     const door = `${this.#base}/${path.split('/', 1)[0]!}/`
-    const check: Check = { id, target: `${this.#base}/${path}`, door, isUpgrade }
-    this.#running.set(id, check)
+    const check: MiddlewareCheck = { id, target: `${this.#base}/${path}`, door, isUpgrade }
+    this.#runningChecks.set(id, check)
     try {
-      return [await currentCheck.run(check, send, { [CHECK_HEADER]: id }), check.arrived]
+      return [await currentCheck.run(check, send, { [REPLAY_ID_HEADER]: id }), check.arrived]
     } finally {
-      this.#running.delete(id)
+      this.#runningChecks.delete(id)
       check.arrived = undefined // a timer that the middleware has started keeps `check`
     }
   }
@@ -62,9 +62,9 @@ export class Copies {
   /** Answers a replayed request, or one that claims to be replayed. Returns undefined for any other request. */
   answer(incoming: Incoming): HttpAnswer | undefined {
     if (incoming.isMessage === true) return undefined
-    const id = incoming.header(CHECK_HEADER) ?? checkWithoutHeader(incoming)?.id
+    const id = incoming.header(REPLAY_ID_HEADER) ?? findCheckWithoutHeader(incoming)?.id
     if (id === undefined) return undefined
-    const check = this.#running.get(id)
+    const check = this.#runningChecks.get(id)
     const headers = { 'cache-control': 'no-store' }
     if (check?.target !== pathOfUrl(incoming.target)) return { status: 409, headers }
     incoming.context = currentCheck.run(undefined, () => new AsyncResource('TroupeRequest'))
@@ -74,14 +74,18 @@ export class Copies {
 
   isCheck(request: IncomingMessage | Request): boolean {
     const { headers } = request
-    const id = typeof headers.get === 'function' ? headers.get(CHECK_HEADER) : Reflect.get(headers, CHECK_HEADER)
-    return ((request as Marked)?.[CHECK] ?? this.#running.get(id as string))?.isUpgrade === false
+    const id =
+      typeof headers.get === 'function' ? headers.get(REPLAY_ID_HEADER) : Reflect.get(headers, REPLAY_ID_HEADER)
+    return (
+      ((request as RequestWithCheck)?.[MIDDLEWARE_CHECK_KEY] ?? this.#runningChecks.get(id as string))?.isUpgrade ===
+      false
+    )
   }
 }
 
-function checkWithoutHeader(incoming: Incoming): Check | undefined {
+function findCheckWithoutHeader(incoming: Incoming): MiddlewareCheck | undefined {
   const { carrier } = incoming
-  const ofCarrier = (carrier as Marked)?.[CHECK]
+  const ofCarrier = (carrier as RequestWithCheck)?.[MIDDLEWARE_CHECK_KEY]
   if (ofCarrier !== undefined && incoming instanceof NodeIncoming) return ofCarrier
   // for a server's request, trust its own tag and not the async context, which a queue may take from another request
   const check = (carrier?.socket as { server?: unknown } | undefined)?.server ? ofCarrier : currentCheck.getStore()

@@ -13,7 +13,7 @@ import { Denied, notRun } from '../problem.ts'
 import type { AuthorizedRequest } from './access-control.ts'
 
 /** How long a passed `enter` check stays valid for a streamed reply, and how long a value waits for the next check. */
-const RECHECK_MS = 250
+const ENTER_RECHECK_INTERVAL_MS = 250
 
 interface EnterOptions {
   /** The ref of the replica that must run the `enter` check, if it may not be just any. */
@@ -53,18 +53,18 @@ export const isRefusalOfEnter = (error: unknown): boolean =>
  * Returns the check that a streamed reply awaits before each value. It rejects once `enter` has refused the caller. A
  * value waits only briefly for a busy actor, whose turn may be the stream's producer.
  */
-export function recheckOf(request: AuthorizedRequest, session: string | undefined): () => Promise<void> {
-  let dueAt = performance.now() + RECHECK_MS
+export function createEnterRecheck(request: AuthorizedRequest, session: string | undefined): () => Promise<void> {
+  let dueAt = performance.now() + ENTER_RECHECK_INTERVAL_MS
   let isRefused = false
   const note = (error?: unknown): void => {
     isRefused = isRefusalOfEnter(error)
-    dueAt = isRefused ? Infinity : performance.now() + RECHECK_MS
+    dueAt = isRefused ? Infinity : performance.now() + ENTER_RECHECK_INTERVAL_MS
   }
   return async () => {
     if (performance.now() >= dueAt) {
       dueAt = Infinity
       const verdict = enter(request, { session }).then(() => note(), note)
-      await within(RECHECK_MS, verdict)
+      await within(ENTER_RECHECK_INTERVAL_MS, verdict)
     }
     if (isRefused) throw new Denied(403, 'forbidden', 'this is no longer for you', { ran: 'yes' })
   }

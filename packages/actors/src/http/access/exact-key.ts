@@ -9,20 +9,20 @@ import { Denied, notFound } from '../problem.ts'
 import { decodeSegment } from './access-control.ts'
 import { canonicalPath } from './canonical-path.ts'
 
-export const KEY_PARAMETER = 'troupe-key'
-const IN_QUERY = /(?:^|&)troupe-key=([^&]*)/
+export const EXACT_KEY_PARAMETER = 'troupe-key'
+const EXACT_KEY_IN_QUERY = /(?:^|&)troupe-key=([^&]*)/
 /** Matches a path that has nothing in the place of its key, as after `/cart/${id}/items` with an empty id. */
-const EMPTY_KEY = /^[^/]*\/\/[^/]*$/
+const PATH_WITH_EMPTY_KEY = /^[^/]*\/\/[^/]*$/
 /** Matches a path whose key contains `:/`, which is what remains of a URL's `://` after a proxy has merged slashes. */
-const MERGED_URL = /:\/[^/]+\//
+const KEY_WITH_MERGED_SLASHES = /:\/[^/]+\//
 
 const withoutExtraSlashes = (key: string): string => key.split(/[/\\]/).filter(Boolean).join('/')
 
 /** Returns `path`, which is below the base, with the key that the query names. Throws Denied if the two disagree. */
 export function withExactKey(path: string, query: string | undefined): string {
-  const named = query === undefined ? undefined : IN_QUERY.exec(query)?.[1]
+  const named = query === undefined ? undefined : EXACT_KEY_IN_QUERY.exec(query)?.[1]
   if (named === undefined) {
-    if (path.includes('//') && EMPTY_KEY.test(path)) throw notFound()
+    if (path.includes('//') && PATH_WITH_EMPTY_KEY.test(path)) throw notFound()
     return path
   }
   const [door, ...inPath] = path.split('/')
@@ -33,7 +33,7 @@ export function withExactKey(path: string, query: string | undefined): string {
   const isRelated =
     inPath.length === 0 || withoutExtraSlashes(decodeSegment(inPath.join('/'))) === withoutExtraSlashes(key)
   if (isRelated || path === canonicalPath(exact)) return exact
-  throw new Denied(400, 'bad-request', `the path has another key than ${KEY_PARAMETER}`)
+  throw new Denied(400, 'bad-request', `the path has another key than ${EXACT_KEY_PARAMETER}`)
 }
 
 /**
@@ -41,10 +41,10 @@ export function withExactKey(path: string, query: string | undefined): string {
  * in its key into `:/`. `Prefer: resumable` marks the calls of Troupe's clients, which never send a plain `:` in a key.
  */
 export function refuseAmbiguousKey(incoming: Incoming, path: string): void {
-  if (incoming.header('prefer')?.includes('resumable') === true && MERGED_URL.test(path))
+  if (incoming.header('prefer')?.includes('resumable') === true && KEY_WITH_MERGED_SLASHES.test(path))
     throw new Denied(
       400,
       'bad-request',
-      `a proxy may have changed this key: update the client, or add ?${KEY_PARAMETER}=`,
+      `a proxy may have changed this key: update the client, or add ?${EXACT_KEY_PARAMETER}=`,
     )
 }

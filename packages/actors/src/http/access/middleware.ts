@@ -15,7 +15,12 @@ import { within } from '../../runtime/offload/time-limit.ts'
 import type { HttpAnswer } from '../answer.ts'
 import { type Incoming, WebIncoming } from '../incoming.ts'
 import { Denied, notFound } from '../problem.ts'
-import { copiesToHandler, copiesToServer, originalHeadersOf, type SendCopy } from './application.ts'
+import {
+  createHandlerReplayer,
+  createServerReplayer,
+  originalHeadersOf,
+  type SendReplayedRequest,
+} from './application.ts'
 import {
   canonicalPath,
   mountPathOf,
@@ -23,26 +28,26 @@ import {
   queryOfUrl,
   REDIRECTED_PARAMETER,
   segmentsOf,
-  UNUSUAL_URL,
+  MAYBE_NON_CANONICAL_URL,
   withoutDoubleSlashes,
 } from './canonical-path.ts'
-import { carrierOf, isMarked, originalUrlOf } from './carriers.ts'
-import type { Copies } from './copies.ts'
+import { nodeRequestOf, hasNodeRequestId, originalUrlOf } from './carriers.ts'
+import type { ReplayedRequests } from './copies.ts'
 import { Limiter } from './limits.ts'
 
 /** The maximum number of calls for which one connection remembers that they have passed the middleware. */
 const MAX_PASSED = 1_000
 /** The maximum total length of the paths and tokens that one connection remembers as checked. */
-const MAX_PASSED_CHARS = 2 ** 18
+const MAX_CHECK_CACHE_CHARS = 2 ** 18
 /** How long a request with a non-canonical path waits for its middleware check, which may be queued behind it. */
-const RESPELLED_TIMEOUT_MS = 2_000
+const NON_CANONICAL_CHECK_TIMEOUT_MS = 2_000
 /** The Retry-After in seconds that a client gets, if the application's middleware answers 429 without one. */
-const DEFAULT_RETRY_AFTER = 5
+const DEFAULT_RETRY_AFTER_SECONDS = 5
 
 export interface MiddlewareDeps {
   /** The path prefix under which the gateway serves its doors: its option `base`. */
   readonly base: string
-  readonly copies: Copies
+  readonly copies: ReplayedRequests
   /** The gateway's limit on the calls per second of one caller. */
   readonly rate: number
   /** Splits a request's URL into its path relative to the gateway's base, and its query. Throws Denied. */
@@ -57,7 +62,7 @@ export interface MiddlewareDeps {
 }
 
 /** A request that the middleware has let through. */
-interface Passed {
+interface PassedCheck {
   readonly incoming: Incoming
   /** The values of `set-cookie` that the middleware has added to the response. */
   readonly cookies: readonly string[]
@@ -69,8 +74,8 @@ interface Passed {
 export type MessageCheck = (method: 'GET' | 'POST', path: string, authorization?: string) => Promise<Incoming>
 
 /** How replayed requests reach the application's middleware, for one real request. */
-interface Route {
-  readonly send: SendCopy
+interface ReplayRoute {
+  readonly send: SendReplayedRequest
   /** The path at which the application has mounted the gateway. */
   readonly mountPath: string
   /** The query of the real request, which may hold a token. */
@@ -79,7 +84,7 @@ interface Route {
   readonly address?: string | undefined
 }
 /** A request that is replayed through the middleware to check access. `path` is canonical, and relative to the base. */
-interface Copy {
+interface ReplayedRequest {
   readonly method: string
   readonly path: string
   readonly query?: string | undefined
@@ -99,10 +104,14 @@ export class MiddlewareChecks {
   }
 
   /** True if middleware has seen this request at a non-canonical spelling of `path`, and so may have missed it. */
-  isRespelled(incoming: Incoming, path: string): boolean {
+  hasNonCanonicalPath(incoming: Incoming, path: string): boolean {
     if (incoming.isMessage === true || incoming.isLocal === true) return false
     const url = urlOf(incoming)
-    if (!UNUSUAL_URL.test(url) && (url === incoming.target || !UNUSUAL_URL.test(incoming.target))) return false
+    if (
+      !MAYBE_NON_CANONICAL_URL.test(url) &&
+      (url === incoming.target || !MAYBE_NON_CANONICAL_URL.test(incoming.target))
+    )
+      return false
     if (pathOfUrl(url) === `${mountPathOf(url, incoming.target, this.#deps.base)}/${canonicalPath(path)}`) return false
     return !isFromOtherRoute(url, path)
   }
@@ -110,12 +119,19 @@ export class MiddlewareChecks {
    * Passes a respelled request through the middleware at its canonical path. If the application is out of reach or
    * does not answer, resolves with a redirect to that path. Rejects with Denied.
    */
-  async passRespelled(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer | undefined> {
+  async checkAtCanonicalPath(
+    incoming: Incoming,
+    path: string,
+    query: string | undefined,
+  ): Promise<HttpAnswer | undefined> {
     const canonical = canonicalPath(path)
-    const route = this.#routeOf(incoming)
+    const route = this.#replayRouteOf(incoming)
     if (route === 'own') return undefined
     if (route !== 'unknown') {
-      const passed = await within(RESPELLED_TIMEOUT_MS, this.#pass(route, { method: incoming.method, path: canonical }))
+      const passed = await within(
+        NON_CANONICAL_CHECK_TIMEOUT_MS,
+        this.#replayThroughMiddleware(route, { method: incoming.method, path: canonical }),
+      )
       if (passed !== undefined) return void (incoming.passed = passed.incoming)
       this.#warnOfUnansweredCheck()
     }
@@ -135,19 +151,28 @@ export class MiddlewareChecks {
   }
 
   /** Runs a WebSocket upgrade through the middleware, and returns the check for its messages. Rejects with Denied. */
-  async passUpgrade(server: Server, upgrade: IncomingMessage, path: string): Promise<Passed & { check: MessageCheck }> {
-    const send = copiesToServer(server, upgrade.socket, upgrade.headers)
+  async checkWebSocketUpgrade(
+    server: Server,
+    upgrade: IncomingMessage,
+    path: string,
+  ): Promise<PassedCheck & { check: MessageCheck }> {
+    const send = createServerReplayer(server, upgrade.socket, upgrade.headers)
     const route = { send, mountPath: this.#deps.base, query: queryOfUrl(upgrade.url!) }
-    const passed = await this.#pass(route, { method: 'GET', path, subject: 'a WebSocket', isUpgrade: true })
-    return { ...passed, check: this.#checkOfMessages(route) }
+    const passed = await this.#replayThroughMiddleware(route, {
+      method: 'GET',
+      path,
+      subject: 'a WebSocket',
+      isUpgrade: true,
+    })
+    return { ...passed, check: this.#createMessageCheck(route) }
   }
   /** Returns the middleware check for the feeds of an event stream, or undefined if they need none. Throws Denied. */
-  forStream(incoming: Incoming): MessageCheck | undefined {
-    const route = this.#routeOf(incoming)
-    if (typeof route !== 'string') return this.#checkOfMessages(route)
+  feedCheckForStream(incoming: Incoming): MessageCheck | undefined {
+    const route = this.#replayRouteOf(incoming)
+    if (typeof route !== 'string') return this.#createMessageCheck(route)
     if (route === 'own') return undefined
     // a request with an id header lacks its node:http request only if its client has disconnected
-    if (!isMarked(incoming))
+    if (!hasNodeRequestId(incoming))
       this.#warnOnce(
         'an unknown application',
         'feeds were refused, as the gateway cannot pass them through your middleware. Unless the server has just ' +
@@ -160,25 +185,25 @@ export class MiddlewareChecks {
   /**
    * Runs an admitted call through the middleware again. Resolves with undefined if there is none. Rejects with Denied.
    */
-  async passAgain(incoming: Incoming): Promise<Incoming | undefined> {
+  async recheckCall(incoming: Incoming): Promise<Incoming | undefined> {
     const [path, query] = this.#deps.pathOf(incoming.target)
-    const route = this.#routeOf(incoming)
+    const route = this.#replayRouteOf(incoming)
     if (typeof route === 'string') return undefined
     // the replay route already has an HTTP request's query, but a WebSocket message brings its own
     const copy = { method: 'POST', path: canonicalPath(path), query: incoming.isMessage === true ? query : undefined }
-    return (await this.#pass(route, copy)).incoming
+    return (await this.#replayThroughMiddleware(route, copy)).incoming
   }
 
   /** Returns how to replay a request through middleware: 'own' if there is none, 'unknown' if it cannot be reached. */
-  #routeOf(incoming: Incoming): Route | 'own' | 'unknown' {
+  #replayRouteOf(incoming: Incoming): ReplayRoute | 'own' | 'unknown' {
     if (incoming.isLocal === true) return 'own'
-    const carrier = carrierOf(incoming)
+    const carrier = nodeRequestOf(incoming)
     const server = (carrier?.socket as { server?: Server } | undefined)?.server
     if (server && (this.#deps.isOwnServer(server) || server.listenerCount('request') === 0)) return 'own'
     const { application } = incoming
     const send = server
-      ? copiesToServer(server, carrier!.socket, originalHeadersOf(carrier!))
-      : application && copiesToHandler(application, incoming.request())
+      ? createServerReplayer(server, carrier!.socket, originalHeadersOf(carrier!))
+      : application && createHandlerReplayer(application, incoming.request())
     if (send === undefined) return 'unknown'
     const url = urlOf(incoming)
     return {
@@ -189,8 +214,8 @@ export class MiddlewareChecks {
     }
   }
 
-  #checkOfMessages(route: Route): MessageCheck {
-    const passed = new Map<string, Promise<Passed>>()
+  #createMessageCheck(route: ReplayRoute): MessageCheck {
+    const passed = new Map<string, Promise<PassedCheck>>()
     let passedChars = 0
     // the caller is unknown before the middleware has run, so the whole connection gets the rate limit of one caller
     const limiter = new Limiter({ rate: this.#deps.rate })
@@ -198,7 +223,7 @@ export class MiddlewareChecks {
       const [path, query] = this.#deps.pathOf(this.#deps.base + target)
       if (!path.includes('/')) throw notFound()
       const headers = { ...(authorization !== undefined && { authorization }) }
-      const copy: Copy =
+      const copy: ReplayedRequest =
         method === 'POST'
           ? { method, path: canonicalPath(path), headers, subject: 'a call on a WebSocket' }
           : {
@@ -216,11 +241,11 @@ export class MiddlewareChecks {
       if (outcome === undefined || !isKnown) limiter.countCall('connection', undefined)
       if (outcome === undefined) {
         passedChars += key.length
-        if (passed.size >= MAX_PASSED || passedChars > MAX_PASSED_CHARS) {
+        if (passed.size >= MAX_PASSED || passedChars > MAX_CHECK_CACHE_CHARS) {
           passed.clear()
           passedChars = key.length
         }
-        passed.set(key, (outcome = this.#pass(route, copy)))
+        passed.set(key, (outcome = this.#replayThroughMiddleware(route, copy)))
       }
       let isKept = false
       try {
@@ -240,7 +265,7 @@ export class MiddlewareChecks {
     }
   }
 
-  async #pass(route: Route, copy: Copy): Promise<Passed> {
+  async #replayThroughMiddleware(route: ReplayRoute, copy: ReplayedRequest): Promise<PassedCheck> {
     const { method, path, query, headers, subject, isUpgrade = false } = copy
     if (!this.#deps.serves(path)) throw notFound()
     const queries = [query, route.query].filter(Boolean).join('&')
@@ -260,7 +285,7 @@ export class MiddlewareChecks {
     }
     // Next.js redirects a path with `//` before any middleware runs, which would change the key. So escape the slashes
     const escaped = status === 308 && path.includes('//') ? withoutDoubleSlashes(path) : path
-    if (escaped !== path) return await this.#pass(route, { ...copy, path: escaped })
+    if (escaped !== path) return await this.#replayThroughMiddleware(route, { ...copy, path: escaped })
     if (subject !== undefined && !isLoginRefusal(status))
       this.#warnOnce(
         subject,
@@ -284,7 +309,7 @@ export class MiddlewareChecks {
 
 /** Returns the URL at which the application's middleware has seen a request. */
 function urlOf(incoming: Incoming): string {
-  const carrier = carrierOf(incoming)
+  const carrier = nodeRequestOf(incoming)
   return carrier === undefined ? incoming.target : originalUrlOf(carrier)
 }
 /** True if an application route has forwarded the request: the client's `url` names no door and handler. */
@@ -307,7 +332,7 @@ function retryAfterSeconds(retryAfter = ''): number | undefined {
 export function refusalOf(status: number, retryAfter?: number): Denied {
   const detail = `the server has answered this request with ${status}`
   if (status === 429)
-    return new Denied(status, 'too-many-requests', detail, { retryAfter: retryAfter ?? DEFAULT_RETRY_AFTER })
+    return new Denied(status, 'too-many-requests', detail, { retryAfter: retryAfter ?? DEFAULT_RETRY_AFTER_SECONDS })
   if (status >= 500) return new Denied(503, 'service-unavailable', detail, { retryAfter: retryAfter ?? 1 })
   // a login page, or a redirect to one, is a refusal too
   return status <= 401 ? new Denied(401, 'unauthorized', detail) : new Denied(status, 'forbidden', detail)

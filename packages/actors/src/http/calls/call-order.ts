@@ -5,7 +5,7 @@
 // - The checks of all calls run side by side, and the calls of other actors do not wait.
 
 /** A WebSocket call's place in the queue of calls to the same actor. */
-export interface Position {
+export interface CallQueuePosition {
   /** Resolves when all earlier calls have been sent to the actor, or have ended. Undefined if there were none. */
   readonly ahead: Promise<void> | undefined
   /** Removes the call from the queue, so later calls go on once the earlier ones have. It may be called repeatedly. */
@@ -17,7 +17,7 @@ export class CallOrder {
   readonly #lastCallByActor = new Map<string, Promise<void>>()
 
   /** Queues a WebSocket call behind earlier ones to the same actor. `target` is its path, with handler and query. */
-  add(target: string): Position {
+  add(target: string): CallQueuePosition {
     const queryStart = target.indexOf('?')
     const actor = target.slice(0, target.lastIndexOf('/', queryStart < 0 ? Infinity : queryStart))
     const ahead = this.#lastCallByActor.get(actor)

@@ -75,7 +75,7 @@ export class FeedRoutes {
   /** Serves several subscriptions in one response of server-sent events. */
   async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
     const caller = await this.identify(incoming)
-    const check = this.#deps.middleware.forStream(incoming)
+    const check = this.#deps.middleware.feedCheckForStream(incoming)
     const { maxMessageBytes, maxRequestsPerConnection } = this.#deps.limiter
     const subscriptions = parseSubscriptions(parseBody(await incoming.read(maxMessageBytes)), maxRequestsPerConnection)
     const sink = new EventSink(HEARTBEAT)

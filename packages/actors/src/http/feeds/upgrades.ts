@@ -78,7 +78,7 @@ export class SocketUpgrades {
   #acceptIfPassed(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const { admission, middleware, sockets } = this.#deps
     const dismissals = admission.dismissals.watch()
-    middleware.passUpgrade(server, request, ALL_FEEDS).then(
+    middleware.checkWebSocketUpgrade(server, request, ALL_FEEDS).then(
       ({ incoming, cookies, check }) => {
         if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
         this.#cookies.set(request, cookies)
