@@ -15,6 +15,11 @@ export const CAN_SEND = 2
 /** The channel is closed and empty, which is final unless a stopped receiver returns a value. */
 export const IS_DRAINED = 4
 
+/** The two sides of a channel, as flags. */
+export const SENDS = 1
+export const RECEIVES = 2
+export const BOTH_SIDES: number = SENDS | RECEIVES
+
 export type SendCall = 'send' | 'trySend'
 
 export interface Way<Wait> {

@@ -9,13 +9,12 @@ import { body } from '../../behaviors/definition.ts'
 import type { Cell } from '../../turns/cell.ts'
 import { hasWorkUnderWay } from '../../turns/work/under-way.ts'
 import { objectsIn } from '../../values/objects-in.ts'
-import type { Chan } from '../channel.ts'
-import { RECEIVES, SENDS } from './sides.ts'
+import { RECEIVES, SENDS } from '../way.ts'
 
 /** The key of the method by which an end names its channel. */
 export const channelOfEnd: unique symbol = Symbol('channel')
 
-type ChannelSet = Pick<WeakSet<Chan>, 'has'>
+type ChannelSet = Pick<WeakSet<object>, 'has'>
 const ALL_CHANNELS: ChannelSet = { has: () => true }
 
 interface Holder {
@@ -64,11 +63,11 @@ export class Holders {
     return this.untracked | this.#sidesOf(isRunning)
   }
   /** Like `held`, without the ends that idle actors have not kept. */
-  inUse(chan: Chan): number {
+  inUse(chan: object): number {
     return this.untracked | this.#sidesOf(holder => isRunning(holder) && channelsInUse(holder).has(chan))
   }
   /** Once the node's actors have stopped: the sides of those that had not finished with the channel. */
-  cut(chan: Chan): number {
+  cut(chan: object): number {
     return this.#sidesOf(holder => holder.cut?.has(chan) ?? isRunning(holder))
   }
   #sidesOf(counts: (holder: Holder) => boolean): number {
@@ -104,10 +103,10 @@ function channelsInUse(holder: Holder): ChannelSet {
   const hasOtherWork = extra?.run ?? (extra?.remoteChildren?.size || hasWorkUnderWay(cell))
   if (cell.status !== 'running' || hasTurns || hasOtherWork) return ALL_CHANNELS
   if (holder.searched?.turns === turns) return holder.searched.channels
-  const found = new WeakSet<Chan>()
+  const found = new WeakSet<object>()
   let channels: ChannelSet = found
   objectsIn([cell.state, Array.from(extra?.timers?.values() ?? [], timer => timer.data()[2])], instance => {
-    if (channelOfEnd in instance) found.add((instance[channelOfEnd] as () => Chan)())
+    if (channelOfEnd in instance) found.add((instance[channelOfEnd] as () => object)())
     // The private fields of a class may hold an end.
     else if (!holdsNoEnd(instance)) channels = ALL_CHANNELS
   })

@@ -13,11 +13,7 @@ import { leftError } from '../errors.ts'
 import type { Home } from '../home.ts'
 import { keyToWire } from './lookup.ts'
 import type { ChannelPeer, ChannelPeers } from '../remote/peers.ts'
-
-/** The two sides of a channel, as flags. */
-export const SENDS = 1
-export const RECEIVES = 2
-export const BOTH_SIDES: number = SENDS | RECEIVES
+import { BOTH_SIDES, RECEIVES, SENDS } from '../way.ts'
 
 export function usedSides({ sent, received }: Home | ChannelPeer): number {
   return (sent ? SENDS : 0) | (received ? RECEIVES : 0)

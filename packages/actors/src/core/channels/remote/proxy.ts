@@ -67,7 +67,8 @@ export class Proxy extends TimerNode {
     this.key = entry.key
     this.overflow = entry.overflow
     this.entry = entry
-    this.slots = new SendSlots(this.core, entry)
+    const sealRing = (): number => channels.ensureRings().sealListed(entry, this.slots.gauge!)
+    this.slots = new SendSlots(entry, this.core.platform.gauges, sealRing)
     this.incarnation = channels.nextIncarnation()
   }
 

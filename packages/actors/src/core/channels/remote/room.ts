@@ -14,11 +14,7 @@ import { RingControl } from '../ring-control.ts'
 import { Preview } from '../preview.ts'
 import type { Home } from '../home.ts'
 import type { ChannelPeer } from './peers.ts'
-
-/** The most free slots that a home reports to its peers. No buffer holds that many values. */
-export const MAX_ROOM: number = 2 ** 28
-/** Reduces a sum of the counts in reports to a small signed number, since those wrap at 30 bits. */
-export const wrappedTries = (count: number): number => (count << 2) >> 2
+import { MAX_ROOM, wrappedTries } from './send-slots.ts'
 
 /**
  * Prepares a channel's home for use by other threads. Only a buffer that blocks senders needs a Room and a RingControl.

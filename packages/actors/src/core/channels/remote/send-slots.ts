@@ -5,16 +5,21 @@
 // - the home's last report, which only a `trySend` without a gauge relies on (room.ts).
 //
 // Invariant: a `send` gets no slot while an earlier one waits at the home, and a try leaves a slot for each of those.
-import { PUT, PUT_BY_GAUGE, PUT_BY_REPORT } from '../../frames/channel-frame.ts'
+import { type ChannelKey, PUT, PUT_BY_GAUGE, PUT_BY_REPORT } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
-import type { ChannelEntry } from './entries.ts'
 import { Gauge } from '../ring/gauge.ts'
-import { MAX_ROOM, wrappedTries } from './room.ts'
-import type { ChannelThread } from '../thread.ts'
+
+/** The most free slots that a home reports to its peers. No buffer holds that many values. */
+export const MAX_ROOM: number = 2 ** 28
+/** Reduces a sum of the counts in reports to a small signed number, since those wrap at 30 bits. */
+export const wrappedTries = (count: number): number => (count << 2) >> 2
+
+type RemoteBuffer = Readonly<{ key: ChannelKey; capacity: number; overflow: string; homeThread: number }>
 
 export class SendSlots {
-  readonly #core: ChannelThread
-  readonly #entry: ChannelEntry
+  readonly #entry: RemoteBuffer
+  readonly #gauges: Int32Array | undefined
+  readonly sealRing: () => number
   credit = 0
   /** The number of this thread's sends that wait at the home. */
   waiting = 0
@@ -24,9 +29,10 @@ export class SendSlots {
   #limit: number
   #limitEpoch = -1
 
-  constructor(core: ChannelThread, entry: ChannelEntry) {
-    this.#core = core
+  constructor(entry: RemoteBuffer, gauges: Int32Array | undefined, sealRing: () => number) {
     this.#entry = entry
+    this.#gauges = gauges
+    this.sealRing = sealRing
     this.#limit = Math.min(entry.capacity, MAX_ROOM)
   }
 
@@ -44,9 +50,6 @@ export class SendSlots {
     if (!isTry || !this.knowsRoom || wrappedTries(this.#limit - this.#tries) <= this.waiting) return undefined
     this.#tries = wrappedTries(this.#tries + 1)
     return PUT_BY_REPORT
-  }
-  sealRing(): number {
-    return this.#core.channels.ensureRings().sealListed(this.#entry, this.gauge!)
   }
   /** Undoes a `tryReserve` whose value could not be sent. */
   giveBack(op: number): void {
@@ -71,7 +74,7 @@ export class SendSlots {
   }
   findGauge(): Gauge | undefined {
     const { capacity, homeThread, key } = this.#entry
-    if (capacity > 0 && homeThread < FIRST_REMOTE_THREAD) this.gauge ??= Gauge.find(this.#core.platform.gauges, key)
+    if (capacity > 0 && homeThread < FIRST_REMOTE_THREAD) this.gauge ??= Gauge.find(this.#gauges, key)
     return this.gauge
   }
 }

@@ -2,8 +2,11 @@
 // but the home sees no operations on a ring. Where it is matters little for speed, but the channel is lost with its thread.
 import { PRODUCED_EPOCH } from '../../frames/channel-frame.ts'
 import { receivesBeforeMove, sendsBeforeMove } from '../placement.ts'
-import type { RingEntry, RingHold } from './rings.ts'
-import { RECEIVERS, SENDERS } from './seats.ts'
+import type { Ring } from './ring.ts'
+import { RECEIVERS, type Seats, SENDERS } from './seats.ts'
+
+type RingUse = { readonly ring: Ring; readonly seats: Seats }
+type HomeLocation = { readonly epoch: number; readonly homeThread: number }
 
 /** Threads take turns on a ring in bursts. So beside others, a thread counts as alone only after a run this many times as long. */
 const BURST_FACTOR = 16
@@ -11,7 +14,7 @@ const BURST_FACTOR = 16
 const MIN_OWN_VALUES = 256
 
 /** True if this thread is the only receiver. The main thread is never lost, and keeps a channel that has had several. */
-export function belongsToReceiver({ ring, seats }: RingHold, { epoch, homeThread }: RingEntry): boolean {
+export function belongsToReceiver({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
   const needed = receivesBeforeMove(epoch % PRODUCED_EPOCH)
   if (ring.receivedInARow < needed) return false
   if (!seats.haveOthersTried(RECEIVERS) || ring.ownInARow >= MIN_OWN_VALUES) return true
@@ -20,12 +23,12 @@ export function belongsToReceiver({ ring, seats }: RingHold, { epoch, homeThread
 }
 
 /** True if this thread alone has tried to receive, and has waited so many times, as it does on a quiet channel. */
-export function belongsToWaiter({ seats }: RingHold, { epoch, homeThread }: RingEntry, waits: number): boolean {
+export function belongsToWaiter({ seats }: RingUse, { epoch, homeThread }: HomeLocation, waits: number): boolean {
   return homeThread !== 0 && waits >= receivesBeforeMove(epoch % PRODUCED_EPOCH) && !seats.haveOthersTried(RECEIVERS)
 }
 
 /** True if this thread is the only sender, and several receive. The loss of a receiver then spares the channel. */
-export function belongsToSender({ ring, seats }: RingHold, { epoch, homeThread }: RingEntry): boolean {
+export function belongsToSender({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
   const needed = sendsBeforeMove(epoch % PRODUCED_EPOCH)
   if (ring.sentInARow < needed || !seats.haveReceiversAlternated) return false
   return !seats.haveOthersTried(SENDERS) || (homeThread !== 0 && ring.sentInARow >= BURST_FACTOR * needed)
