@@ -7,7 +7,7 @@ const machine = (cores: number): string =>
   process.constrainedMemory = () => 0
   globalThis.workers = []
   require('node:diagnostics_channel').subscribe('worker_threads', ({ worker }) => workers.push(worker))`
-const WORK = `import { behavior, goroutine } from '@troupe/actors'
+const WORK = `import { behavior, goroutine, select } from '@troupe/actors'
   /** Keeps its thread busy until \`count\` of its kind run at the same time, or for \`ms\`. */
   export const meet = goroutine(import.meta, 'meet', async (ctx, { buffer }, count, ms = 20_000) => {
     const arrived = new Int32Array(buffer)
@@ -22,6 +22,27 @@ const WORK = `import { behavior, goroutine } from '@troupe/actors'
     for (const until = Date.now() + ms; Date.now() < until; );
     return process.getBuiltinModule('node:worker_threads').threadId
   })
+  /** Passes on the values of \`from\`, or else two of its own, and returns its thread. */
+  export const relay = goroutine(import.meta, 'relay', async (ctx, { setUpMs = 0, ms = 0, from = [1, 2], to }) => {
+    block(setUpMs)
+    for await (const value of from) {
+      block(ms)
+      await to.send(value)
+    }
+    to.close()
+    return process.getBuiltinModule('node:worker_threads').threadId
+  })
+  export const drain = goroutine(import.meta, 'drain', async (ctx, from, ms = 0) => {
+    for await (const _ of from) block(ms)
+    return process.getBuiltinModule('node:worker_threads').threadId
+  })
+  async function work(ctx, quit, jobs) {
+    while (!(await select({ job: jobs.receiving(), quit: quit.receiving() })).done) block(40)
+    return process.getBuiltinModule('node:worker_threads').threadId
+  }
+  export const hash = goroutine(import.meta, 'hash', (...args) => work(...args))
+  export const zip = goroutine(import.meta, 'zip', (...args) => work(...args))
+  const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
   export const counter = behavior(import.meta, {
     name: 'counter',
     state: () => ({ count: 0 }),
@@ -35,7 +56,7 @@ async function outputOf(cores: number, options: string, body: string): Promise<s
     'work.js': WORK,
     'main.js': `import { createSystem, pool, shared } from '@troupe/actors'
       import { setTimeout as sleep } from 'node:timers/promises'
-      import { counter, idle, meet, stage } from './work.js'
+      import { counter, drain, hash, idle, meet, relay, stage, zip } from './work.js'
       const system = await createSystem({ askDeadline: 60_000, blockedAfter: 0, endBlockedAfter: 0, ${options} })
       const [gate, jobs] = [shared(new Uint8Array(8)), system.channel({ capacity: 8 })]
       const times = (count, make) => Array.from({ length: count }, make)
@@ -66,6 +87,19 @@ test('an extra thread is started for a second worker goroutine, but not for a st
     console.log(await threadsOf(...pipeline()), workers.length)
     console.log(await threadsOf(stage(500, work), stage(0, work)), await threadsOf(...pipeline()))`
   expect(await outputOf(2, '', body)).toBe('1 1\n2 1\n2')
+})
+
+test('the stages of an unbuffered pipeline share a thread unless they compute for each value', async () => {
+  const body = `const threadsOf = async make => new Set(await system.goAll(make(system.channel(), system.channel()))).size
+    const fed = chan => (Promise.all(times(6, () => chan.send(0))).then(() => chan.close()), chan)
+    console.log(
+      await threadsOf(a => [relay({ setUpMs: 400, to: a }), drain(a)]),
+      await threadsOf((a, b) => [relay({ setUpMs: 100, from: fed(a), to: b }), drain(b)]),
+      await threadsOf(quit => [hash(quit, fed(jobs)), zip(quit, jobs)]),
+      await threadsOf((a, b) => [relay({ ms: 80, from: fed(a), to: b }), drain(b, 80)]),
+      await threadsOf(a => [relay({ ms: 100, to: a }), drain(a, 100)]),
+    )`
+  expect(await outputOf(2, '', body)).toBe('1 1 2 2 2\n2')
 })
 
 test.each([

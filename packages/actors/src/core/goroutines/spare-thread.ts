@@ -4,14 +4,14 @@
 // thread waits for a moment, while the main thread watches what the earlier ones do.
 //
 // Invariants:
-// - A start is deferred only while the spare thread is dormant. Whatever needs its address ends that at once.
+// - A start waits here only while the spare thread is dormant. Whatever needs its address ends that at once.
 // - Watching threads that turn out to be idle takes at most a hundredth of the time, beyond a small allowance.
 import type { Address } from '../actors/address.ts'
 import type { SpareThreadControl } from '../platform.ts'
 import type { GoroutineSpread } from './spread.ts'
 import type { GoroutineThread } from './thread.ts'
 
-const SAMPLE_INTERVAL_MS = 1
+export const SAMPLE_INTERVAL_MS = 1
 /** The spare thread starts when all other threads were busy in this many of the last 32 samples. */
 const BUSY_SAMPLES = 28
 /**
@@ -23,10 +23,10 @@ const MAX_SLICES_PER_MS = 4
  * The idle samples after which deferred goroutines start on the other threads. A twin, whose definition runs already,
  * waits longer: that one can do the work meanwhile, whereas the others may be what the running ones wait for.
  */
-const IDLE_SAMPLES = 3
+export const IDLE_SAMPLES = 3
 const IDLE_SAMPLES_FOR_TWINS = 25
 /** The most samples that a deferred goroutine waits for threads that are neither busy nor idle, as when one keeps importing. */
-const MAX_SAMPLES = 1_000
+export const MAX_SAMPLES = 1_000
 /** Each idle sample forbids deferrals for this long, once the allowance of such samples is used up. */
 const PAUSE_PER_IDLE_SAMPLE_MS = 100
 const IDLE_SAMPLE_ALLOWANCE = 50
@@ -91,10 +91,12 @@ export class SpareThread {
 
   /** True if a goroutine of this definition would compete with others on any thread, and so may need the spare one. */
   shouldDefer(protocol: number): boolean {
-    const { platform } = this.#core
-    if (platform.spareThread?.isDormant !== true || this.#core.phase.isStopping) return false
-    if (this.#pausedUntil - platform.now() > IDLE_SAMPLE_ALLOWANCE * PAUSE_PER_IDLE_SAMPLE_MS) return false
+    if (this.#core.platform.spareThread?.isDormant !== true || !this.mayWait) return false
     return this.#threads.every(thread => this.#spread.isContended(thread, protocol))
+  }
+  get mayWait(): boolean {
+    const { platform, phase } = this.#core
+    return !phase.isStopping && this.#pausedUntil - platform.now() <= IDLE_SAMPLE_ALLOWANCE * PAUSE_PER_IDLE_SAMPLE_MS
   }
   get #threads(): number[] {
     const { platform } = this.#core
@@ -111,7 +113,12 @@ export class SpareThread {
     this.#core.later(SAMPLE_INTERVAL_MS, () => this.#sample())
     return start
   }
+  /** Places all goroutines whose start is deferred, also as stages of a pipeline. */
   placeAll(): void {
+    this.#endWait()
+    for (const stage of this.#spread.stages.deferred) stage.place()
+  }
+  #endWait(): void {
     for (const start of this.#deferred.splice(0)) start.place()
   }
   /** Starts deferred goroutines, because the last goroutine of a thread has ended. */
@@ -128,7 +135,7 @@ export class SpareThread {
     if (!activities.has('starting')) this.#samples++
     if (activities.has('idle')) this.#noteIdle()
     else if (!activities.has('starting') && !activities.has('loading')) this.#noteBusy(spare)
-    if (!spare.isDormant || this.#idleSamples >= IDLE_SAMPLES_FOR_TWINS || this.#samples >= MAX_SAMPLES) this.placeAll()
+    if (!spare.isDormant || this.#idleSamples >= IDLE_SAMPLES_FOR_TWINS || this.#samples >= MAX_SAMPLES) this.#endWait()
     this.#isWatching = this.#deferred.some(({ isPlaced }) => !isPlaced)
     if (this.#isWatching) this.#core.later(SAMPLE_INTERVAL_MS, () => this.#sample())
     else this.#deferred = []
@@ -141,15 +148,15 @@ export class SpareThread {
     this.#busySamples = (this.#busySamples << 1) | 1
     if (countBits(this.#busySamples) < BUSY_SAMPLES || this.#deferred.every(({ isPlaced }) => isPlaced)) return
     if (slices - first.slices <= MAX_SLICES_PER_MS * (at - first.at)) return spare.start()
-    this.#pauseFor(BUSY_SAMPLES)
-    this.placeAll()
+    this.pauseFor(BUSY_SAMPLES)
+    this.#endWait()
   }
-  #pauseFor(samples: number): void {
+  pauseFor(samples: number): void {
     this.#pausedUntil = Math.max(this.#pausedUntil, this.#core.platform.now()) + samples * PAUSE_PER_IDLE_SAMPLE_MS
   }
   #noteIdle(): void {
     this.#busySamples <<= 1
-    this.#pauseFor(1)
+    this.pauseFor(1)
     if (++this.#idleSamples % IDLE_SAMPLES !== 0) return
     for (const start of this.#deferred) if (!this.#spread.isRunning(start.protocol)) start.place()
   }

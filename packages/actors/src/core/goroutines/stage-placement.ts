@@ -1,0 +1,139 @@
+// Places a stage: a goroutine that a channel without a capacity connects to running ones, its partners. Between threads, each
+// value takes a round trip, which only pays beside long work. So on two cores, a stage waits for its partners' first value.
+//
+// Invariants:
+// - A stage shares its partner's thread, unless that thread has been measured to compute for a value.
+// - A further worker, which has the definition and the channel of a running goroutine, is no stage.
+import type { Chan } from '../channels/channel.ts'
+import { End, sidesOf } from '../channels/ends.ts'
+import { BOTH_SIDES } from '../channels/way.ts'
+import type { Waiter } from '../channels/waiter.ts'
+import { DeferredStart, IDLE_SAMPLES, MAX_SAMPLES, SAMPLE_INTERVAL_MS, type Started } from './spare-thread.ts'
+import type { GoroutineThread } from './thread.ts'
+
+/** The main thread, one worker and the spare thread. With more workers, stages are spread anyway. */
+const THREADS_ON_TWO_CORES = 3
+/** A value that keeps a thread busy for this many samples is worth a round trip. Fewer could be a cold start. */
+const MIN_WORK_SAMPLES = 20
+/** A source's first value includes the time for its set-up. If that value takes longer than this, it says nothing of the next. */
+const MAX_FIRST_VALUE_MS = 250
+/** Each stage waits for the one before it, so only this many wait at a time. */
+const MAX_DEFERRED = 64
+/** The search for channels looks at this many values of a goroutine's arguments, the outermost first. */
+const MAX_SEARCHED_VALUES = 256
+
+/** A running goroutine that has a channel without a capacity. `index` tells which of its such channels that is. */
+interface ChannelUser {
+  readonly protocol: number
+  readonly index: number
+  readonly sides: number
+  readonly started: Started
+  /** All channels among its arguments. */
+  readonly channels: readonly Chan[]
+}
+/** Starts a goroutine. With `chooseThread`, the start is deferred, and that function is called when it is placed. */
+type Start = (chooseThread?: () => number | undefined) => Started
+
+export class StagePlacement {
+  readonly #core: GoroutineThread
+  readonly #users = new WeakMap<Chan, Set<ChannelUser>>()
+  readonly deferred: Set<DeferredStart> = new Set()
+
+  constructor(core: GoroutineThread) {
+    this.#core = core
+  }
+
+  /** Starts a goroutine by calling `start`, and notes its channels. */
+  start(protocol: number, args: readonly unknown[], start: Start): Started {
+    if (this.#core.platform.threads > THREADS_ON_TWO_CORES) return start()
+    const sides = channelsIn(args)
+    const channels = [...sides.keys()]
+    const links = channels.filter(({ capacity }) => capacity === 0)
+    const users = links.map(chan => this.#users.get(chan) ?? this.#users.set(chan, new Set()).get(chan)!)
+    const isWorker = users.some((all, at) => all.values().some(user => user.protocol === protocol && user.index === at))
+    const partners = (isWorker ? [] : users).flatMap((all, at) =>
+      [...all].filter(user => (user.sides | sides.get(links[at]!)!) === BOTH_SIDES),
+    )
+    const started = partners.length === 0 ? start() : this.#defer(partners, links, start)
+    for (const [index, all] of users.entries()) {
+      const user = { protocol, index, sides: sides.get(links[index]!)!, started, channels }
+      const remove = (): boolean => all.delete(user)
+      all.add(user)
+      started.outcome.then(remove, remove)
+    }
+    return started
+  }
+
+  #defer(partners: readonly ChannelUser[], links: readonly Chan[], start: Start): Started {
+    const { platform } = this.#core
+    const { spare } = this.#core.goroutines.spread
+    let isApart = false
+    // Only a choice by load considers the spare thread, on which the partner may run.
+    const beside = (home: number): number => platform.chooseThread(undefined, thread => Number(thread !== home))
+    const stage = start(() => (isApart ? undefined : beside(partners[0]!.started.address.home))) as DeferredStart
+    if (this.deferred.size >= MAX_DEFERRED || !spare.mayWait) return stage.place()
+    this.deferred.add(stage)
+    void this.#computes(stage, partners, links).then(computes => {
+      this.deferred.delete(stage)
+      isApart = computes && !stage.isPlaced
+      if (isApart) platform.spareThread!.start()
+      else spare.pauseFor(IDLE_SAMPLES)
+      stage.place()
+    })
+    return stage
+  }
+  /** Samples the first partner's thread, until that has computed for long enough or waits. */
+  async #computes(stage: DeferredStart, partners: readonly ChannelUser[], links: readonly Chan[]): Promise<boolean> {
+    const { platform } = this.#core
+    const isRemote = (waiter: Waiter | undefined): boolean => waiter !== undefined && waiter.thread !== platform.thread
+    let [busySamples, idleSamples, busySince, hasInput] = [0, 0, 0, false]
+    for (let samples = 0; samples < MAX_SAMPLES && idleSamples < IDLE_SAMPLES;) {
+      await new Promise<void>(resolve => this.#core.later(SAMPLE_INTERVAL_MS, resolve))
+      if (stage.isPlaced || !this.#core.goroutines.spread.spare.mayWait) break
+      if (partners.some(({ started }) => started instanceof DeferredStart && !started.isPlaced)) continue
+      const thread = partners[0]!.started.address.home
+      const activity = platform.spareThread!.activityOf(thread)
+      if (activity !== 'starting') samples++
+      // A partner has begun once its thread has registered with its channels.
+      if (partners[0]!.channels.every(({ home }) => home?.peers?.has(thread) === false)) continue
+      // What the partners have done before their first input is set-up.
+      if (!hasInput && partners.some(({ channels }) => channels.some(hasCarriedValue)))
+        [hasInput, busySamples] = [true, 0]
+      // Other goroutines may keep the thread busy while a partner waits for the new stage.
+      const unused = links.filter(chan => !hasCarriedValue(chan)).map(({ home }) => home!)
+      const hasOutput = unused.some(({ senders }) => isRemote(senders.first))
+      const awaitsInput = !hasInput && unused.some(({ receivers }) => isRemote(receivers.first))
+      idleSamples = activity === 'idle' || hasOutput || awaitsInput ? idleSamples + 1 : 0
+      if (idleSamples === 0 && activity === 'busy' && busySamples++ === 0) busySince = platform.now()
+      const isValueWork = hasInput || (hasOutput && platform.now() - busySince <= MAX_FIRST_VALUE_MS)
+      if (busySamples >= MIN_WORK_SAMPLES && isValueWork) return true
+    }
+    return false
+  }
+}
+
+/** True if a value has been received from the channel. A home moves to another thread only because that one uses it. */
+function hasCarriedValue({ home, port }: Chan): boolean {
+  if (port !== undefined || home === undefined) return port?.ring.received !== 0
+  const users = [home, ...(home.peers?.all ?? [])]
+  return users.some(({ sent }) => sent) && users.some(({ received }) => received)
+}
+
+/** Returns the channels among the arguments, also in arrays and plain objects, with their ends' sides. It calls no getter. */
+export function channelsIn(args: readonly unknown[]): Map<Chan, number> {
+  const channels = new Map<Chan, number>()
+  const values = [...args]
+  for (const value of values) {
+    if (value instanceof End) channels.set(End.chanOf(value), (channels.get(End.chanOf(value)) ?? 0) | sidesOf(value))
+    for (const key of keysOf(value)) {
+      if (values.length >= MAX_SEARCHED_VALUES) break
+      values.push(Object.getOwnPropertyDescriptor(value, key)?.value)
+    }
+  }
+  return channels
+}
+function keysOf(value: unknown): Iterable<PropertyKey> {
+  if (Array.isArray(value)) return value.keys()
+  const isPlain = typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+  return isPlain ? Object.keys(value) : []
+}
