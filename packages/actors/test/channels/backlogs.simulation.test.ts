@@ -1,7 +1,10 @@
 // Large backlogs and late threads on a ring: no value is copied again and again, and no thread waits for a blocked one.
+// BACKLOG sets the number of values that each reason for a seal meets.
 import { select } from '@troupe/actors'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Ring } from '../../src/core/channels/ring/ring.ts'
+import { Gauge } from '../../src/core/channels/ring/gauge.ts'
+import type { HomeReason } from '../../src/core/channels/way-choice.ts'
 import { chanOf } from './cores.ts'
 import { block, everywhere, hasRing, onRings, upTo } from './ring-cores.ts'
 
@@ -11,6 +14,17 @@ afterEach(() => void vi.restoreAllMocks())
 function countCopies(): () => { pushes: number; seals: number } {
   const [push, empty] = [vi.spyOn(Ring.prototype, 'push'), vi.spyOn(Ring.prototype, 'empty')]
   return () => ({ pushes: push.mock.calls.length, seals: empty.mock.calls.length })
+}
+
+/** Returns a function that tells how many values have been written to the rings of a channel, without its previews. */
+function countCopiedValues(capacity: number): () => number {
+  const [create, push] = [vi.spyOn(Ring, 'create'), vi.spyOn(Ring.prototype, 'push')]
+  return () => {
+    const rings = create.mock.results
+      .filter((_, at) => create.mock.calls[at]![1] === capacity)
+      .map(({ value }) => value)
+    return push.mock.contexts.filter(ring => rings.includes(ring)).length
+  }
 }
 
 describe('the work for a value does not grow with the backlog', () => {
@@ -44,10 +58,11 @@ describe('the work for a value does not grow with the backlog', () => {
         await cores.sim.sleep(100)
         expect(await receiver!.receive()).toEqual({ value: n })
       }
-      // At the home, each pause costs a preview of the first 64 values.
-      expect(copies().pushes).toBeLessThan(5_000 + 20 * 65)
+      // At the home, each pause costs two previews of the first 64 values.
+      expect(copies().pushes).toBeLessThan(5_000 + 21 * 2 * 64)
       expect(copies().seals).toBe(2)
       for (const n of upTo(5_000).slice(20)) expect(await home!.receive()).toEqual({ value: n })
+      await sender!.send(0)
       await cores.sim.sleep(100)
       expect(hasRing(home!)).toBe(true)
     }))
@@ -65,6 +80,53 @@ describe('the work for a value does not grow with the backlog', () => {
       await cores.sim.sleep(20)
       expect(upTo(4_999).map(() => receiver!.tryReceive()?.value)).toEqual(upTo(5_000).slice(1))
     }))
+
+  const REASONS: HomeReason[] = ['sealed', 'order', 'threadEnded', 'localUse', 'oversized', 'otherNode', 'misfit']
+  REASONS.push('inTransit', 'returnedValue', 'overtaken', 'leaving', 'failure')
+  describe.each([Number(process.env['BACKLOG'] ?? 2_000)])('a backlog of %i values', count => {
+    test.each(REASONS)(
+      "that a thread polls enters at most two more rings, however often '%s' asks for the home",
+      reason =>
+        onRings(async cores => {
+          const [home, sender, poller] = everywhere<number>(cores, count)
+          for (const n of upTo(count)) sender!.trySend(n)
+          const copied = countCopiedValues(count)
+          expect(poller!.tryReceive()).toEqual({ value: 0 })
+          for (const n of upTo(10)) {
+            await cores.sim.sleep(100)
+            chanOf([home, poller][n % 2]!).needHome(reason)
+            expect(await poller!.receive()).toEqual({ value: n + 1 })
+          }
+          expect(copied()).toBeLessThanOrEqual(2 * count)
+        }),
+    )
+
+    test('enters one ring, however often its channel is shared and becomes local again', () =>
+      onRings(async cores => {
+        const home = cores.channel<number>(0, { capacity: count })
+        for (const n of upTo(count)) home.trySend(n)
+        const copied = countCopiedValues(count)
+        for (const n of upTo(5)) {
+          const { proxy } = chanOf(cores.give(home, 1))
+          await cores.sim.sleep(20)
+          cores.core(1).channels.entries.disown(proxy!.entry)
+          await cores.sim.sleep(20)
+          expect([chanOf(home).key, home.tryReceive()]).toEqual([undefined, { value: n }])
+        }
+        expect(copied()).toBe(count)
+      }))
+
+    test('is copied once, if a sender takes a slot during each copy, so that the ring cannot be used', () =>
+      onRings(async cores => {
+        const home = cores.channel<number>(0, { capacity: count })
+        for (const n of upTo(count)) home.trySend(n)
+        const copied = countCopiedValues(count)
+        vi.spyOn(Gauge.prototype, 'lend').mockReturnValue(false)
+        const reader = cores.give(home, 1)
+        for (const n of upTo(5)) expect(await cores.sim.sleep(20).then(() => reader.receive())).toEqual({ value: n })
+        expect(copied()).toBe(count)
+      }))
+  })
 
   test.each([1, 2])('the values of a grown ring stay in order if thread %i is lost', lost =>
     onRings(async cores => {

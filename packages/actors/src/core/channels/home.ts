@@ -17,11 +17,10 @@ import { goneError } from './errors.ts'
 import { discard, type HeldValue, isDetached, takeOffered, withEndsDecoded } from './value.ts'
 import { type Loan, stopPrefetches } from './remote/loans.ts'
 import type { ChannelPeers } from './remote/peers.ts'
-import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING } from './way.ts'
+import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, RECEIVES, SENDS } from './way.ts'
 import type { Preview } from './preview.ts'
 import type { Room } from './remote/room.ts'
 import type { RingControl } from './ring-control.ts'
-import { RECEIVES, SENDS } from './moves/sides.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -55,6 +54,10 @@ export class Home {
   room: Room | undefined = undefined
   /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
+  /** For the next RingControl: until `received` reaches this, the backlog is one that has been copied into a ring. */
+  copiedUntil = 0
+  /** True if that backlog has also had its second ring, for a thread that polls it. */
+  isCopiedTwice = false
   /** Lets `tryReceive` on other threads see the next values. Set while there are peers, if the threads share memory. */
   preview: Preview | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
@@ -462,6 +465,7 @@ export function decodeBufferedEnds(home: Home): void {
   chan.needHome('unshared')
   if (buffer.count === 0) return
   void Promise.resolve().then(() => {
+    home.preview?.interrupt() // or a try would decode the same ends again
     for (let index = 0; index < buffer.count && chan.home === home; index++) {
       const value = buffer.at(index)
       if (value instanceof EndsParcel) buffer.replace(index, withEndsDecoded(core, value))

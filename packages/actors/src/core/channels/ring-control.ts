@@ -43,8 +43,8 @@ export class RingControl {
   #stayTimer: Alarm | undefined = undefined
   /** How many values must leave the buffer before the rest fit into a ring. */
   #misfits = 0
-  /** How many of the values that the latest ring was opened with must still be received before another ring opens. */
-  #copiedValues = 0
+  /** How many of the values that were last copied into a ring must still be received before another ring opens. */
+  #copiedValues: number
   #localValuesToSeal = FIRST_LOCAL_VALUES
   /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
   #awaited: { readonly threads: Set<number>; readonly cancelTimer: () => void } | undefined = undefined
@@ -54,6 +54,7 @@ export class RingControl {
 
   constructor(home: Home) {
     this.#home = home
+    this.#copiedValues = Math.min(home.copiedUntil - home.received, home.buffer.count)
   }
   get #rings(): Rings {
     return this.#home.core.channels.ensureRings()
@@ -86,6 +87,7 @@ export class RingControl {
   /** Call this when the home moves away, or has no peers any more. */
   stop(): void {
     this.#home.ringControl = undefined
+    this.#home.copiedUntil = this.#home.received + this.#copiedValues
     this.#endWait()
     this.#closeIfPending()
     for (const timer of [this.#timer, this.#stayTimer]) if (timer !== undefined) this.#home.core.timers.clear(timer)
@@ -103,7 +105,7 @@ export class RingControl {
       'home',
       [
         this.#misfits > 0 && 'misfit',
-        this.#copiedValues > 0 && home.room!.gauge?.hasPollingPeer !== true && 'copiedBacklog',
+        this.#copiedValues > 0 && (home.isCopiedTwice || home.room!.gauge?.hasPollingPeer !== true) && 'copiedBacklog',
         peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
         (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
         (home.pauses > 0 || home.loans !== undefined) && 'returnedValue',
@@ -151,13 +153,15 @@ export class RingControl {
       core.channels.entries.undo() // The receiver on this thread may not need the codec that has failed.
     }
     scratch.clear()
+    // The copy counts even if the ring is not used after all.
+    this.#home.isCopiedTwice = this.#copiedValues > 0
+    this.#copiedValues = index - MAX_CHEAP_BACKLOG
     if (index < buffer.count) this.#misfits = index + 1
     else if (state === 'closed') ring.close()
     return this.#misfits === 0
   }
   #use(hold: RingHold): true {
     const { chan, core, buffer, room, receivers, senders } = this.#home
-    this.#copiedValues = buffer.count - MAX_CHEAP_BACKLOG
     this.#home.removeFirst(buffer.count)
     room!.publish()
     this.#watch(hold)

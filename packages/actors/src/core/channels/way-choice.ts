@@ -25,7 +25,7 @@ const REASONS = {
   otherNode: 'state',
   /** The buffer has a value that no ring can take. */
   misfit: 'state',
-  /** The buffer has a large backlog that has been in a ring and back. Only a thread that polls it is worth another copy. */
+  /** The buffer has a large backlog that has been in a ring and back. A thread that polls it gets one more copy. */
   copiedBacklog: 'state',
   /** Frames for the home are on their way, or a close waits for them. */
   inTransit: 'state',
