@@ -192,7 +192,9 @@ describe('an end in a value that was to be sent is let go', () => {
         const sent = way === 'send' ? channel.send(value) : select({ put: channel.sending(value) })
         await cores.sim.sleep(20)
         await cores.call(channel)
-        expect(pins(cores, 1)).toBe(1)
+        await cores.sim.sleep(50)
+        // A preview has a copy of the waiting value.
+        expect(pins(cores, 1)).toBe(chanOf(channel).home!.preview === undefined ? 1 : 2)
         expect((await home.receive()).value).toMatchObject({ n: 0 })
         await sent
       })

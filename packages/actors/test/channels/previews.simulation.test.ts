@@ -44,6 +44,29 @@ describe.each([0, 1])(
   },
 )
 
+describe.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('with the options %o', options => {
+  test("the first try finds a value whose sender has gone on to block the channel's own thread", () =>
+    onRings(async cores => {
+      const [home, , poller] = endsOf<number>(cores, options)
+      await cores.sim.sleep(20)
+      void home!.send(7)
+      await Promise.resolve()
+      expect(poller!.tryReceive()).toEqual({ value: 7 })
+      await cores.sim.sleep(20)
+    }))
+
+  test('the first try finds a value of a channel that gets one each millisecond', () =>
+    onRings(async cores => {
+      const [home, , poller] = endsOf<number>(cores, options)
+      for (const _ of upTo(30)) {
+        home!.send(7).catch(() => {})
+        await cores.sim.sleep(1)
+      }
+      expect(poller!.tryReceive()).toEqual({ value: 7 })
+      home!.close()
+    }))
+})
+
 test('tries take the whole backlog of a channel with overflow in one loop', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<string>(cores, { capacity: 1_000, overflow: 'dropOldest' })

@@ -1,5 +1,5 @@
-// Lets `tryReceive` on another thread of this process find the values of a channel that has no ring. When such a channel is
-// quiet, its home copies the next values into a small ring, the preview. The originals stay in its buffer, or with their
+// Lets `tryReceive` on another thread of this process find the values of a channel that has no ring. After its operations, the
+// home of such a channel copies the next values into a small ring, the preview. The originals stay in its buffer, or with their
 // waiting senders.
 //
 // Invariants:
@@ -20,14 +20,15 @@ import { type HeldValue, isDetached, packable } from './value.ts'
 import type { Waiter } from './waiter.ts'
 import { NOTHING } from './way.ts'
 
-/** A channel gets a preview once it has had no operation for this long. */
-const QUIET_MS = 2
+/** Operations that follow a preview sooner than this get the next one only from a timer, after DELAY_MS. */
+const MIN_INTERVAL_MS = 0.5
+const DELAY_MS = 2
 /** A preview starts with this many cells. Of a backlog that is too large to move, it shows only so many values. */
 const FIRST_CELLS = 64
 /** A preview takes no further value once it has this many bytes. */
 const MAX_BYTES = 4 * 2 ** 20
-/** A large preview delays the next one by 1 ms for each so many values and bytes, so that copying takes little of the time. */
-const PER_MS = { values: 16, bytes: 2 ** 18 }
+/** A large preview that no try empties delays the next by 1 ms for each so many values and bytes, to limit the copying. */
+const PER_MS = { values: 64, bytes: 2 ** 18 }
 
 /** A preview is listed in a gauge of its own, under a key that no channel has. */
 const previewOf = (key: ChannelKey): RingName => ({
@@ -44,8 +45,7 @@ interface Shown {
 
 export class Preview {
   readonly #home: Home
-  readonly #timer = new Alarm(() => (this.#isQuiet ? this.#show() : this.#awaitIdleChannel()))
-  #isQuiet = true
+  readonly #timer = new Alarm(() => this.#show())
   #nextAt = 0
   #shown: Shown | undefined = undefined
 
@@ -54,25 +54,20 @@ export class Preview {
   }
   /** Call this before each operation of the home. */
   interrupt(): void {
-    if (this.#timer.slot < 0) this.#awaitIdleChannel()
-    else this.#isQuiet = false
     if (this.#shown !== undefined) this.#end(this.#shown)
+    if (this.#timer.slot >= 0) return
+    const { timers, platform } = this.#home.core
+    timers.set(this.#timer, Math.max(this.#nextAt, platform.now() + DELAY_MS))
+    this.showSoon()
   }
-  /** Ends a preview from which tries have taken values. A try that has missed must not keep the channel from being quiet. */
+  /** Ends a preview from which tries have taken values. A try that has missed leaves it for the next. */
   endIfUsed(): void {
     if (this.#shown !== undefined && this.#shown.hold.ring.received > 0) this.interrupt()
   }
-  #awaitIdleChannel(): void {
-    const { timers, platform } = this.#home.core
-    this.#isQuiet = true
-    timers.set(this.#timer, Math.max(this.#nextAt, platform.now() + QUIET_MS))
-  }
-
-  /** Shows the values ahead of the first try on an end that is being encoded. */
+  /** Shows the values once the running operation has ended, and ahead of the first try on an end that is being encoded. */
   showSoon(): void {
-    const { buffer, senders, core } = this.#home
-    if (core.platform.now() < this.#nextAt) return
-    if (buffer.count > 0 || senders.first !== undefined) core.channels.entries.copySoon(() => this.#show())
+    const { platform, channels } = this.#home.core
+    if (platform.now() >= this.#nextAt) channels.entries.copySoon(() => this.#show())
   }
   #show(): void {
     const { chan, core, buffer, senders, peers, preview, pauses } = this.#home
@@ -84,6 +79,7 @@ export class Preview {
     const gauge = Gauge.open(core.platform.gauges, entry.key, 0)
     const hold = gauge && core.channels.ensureRings().create(entry, FIRST_CELLS)
     if (hold === undefined) return gauge?.release()
+    if (this.#timer.slot >= 0) core.timers.clear(this.#timer)
     const shown = (this.#shown = { hold, gauge: gauge!, values: [] })
     const isWhole = this.#fill(shown)
     if (this.#shown !== shown) return
@@ -107,13 +103,13 @@ export class Preview {
         if (isFull || sender?.needsHold || isDetached(value)) return false
         sender?.local?.publish()
         scratch.encode(core, packable(value))
+        bytes += scratch.end - scratch.start
         // A user's codec may have used the channel.
         if (this.#shown !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
           entries.undo()
           return false
         }
         values.push({ sender, pins: entries.take() })
-        bytes += scratch.end - scratch.start
         if (!isSelect) continue
         hold.seats.setClaim(sender!.claimAt, sender!.claimWord)
         return true
@@ -123,7 +119,7 @@ export class Preview {
       return false // A receiver on this thread may not need the codec that has failed.
     } finally {
       scratch.clear()
-      this.#nextAt = core.platform.now() + Math.floor(values.length / PER_MS.values + bytes / PER_MS.bytes)
+      this.#nextAt = core.platform.now() + MIN_INTERVAL_MS + values.length / PER_MS.values + bytes / PER_MS.bytes
     }
   }
 
@@ -135,6 +131,7 @@ export class Preview {
     gauge.release()
     const taken = values.splice(0, values.length - hold.ring.abandon())
     rings!.retire(hold)
+    if (taken.length > 0 && values.length === 0) this.#nextAt = 0
     if (taken[0]?.sender === undefined) home.removeFirst(taken.length)
     for (const { sender } of taken) {
       if (sender === undefined) home.ringControl?.onValueTaken()
