@@ -32,6 +32,8 @@ const MAX_PLAIN_DEPTH = 16
 const MAX_PLAIN_VALUES = 200_000
 /** What `JSON.stringify` writes for a NUL and for half a surrogate pair. */
 const ESCAPED_NON_TEXT = /\\u(?:0000|d[89a-f])/
+/** Short text that JSON need not escape. This test takes a fraction of the time of `JSON.stringify`. */
+const SIMPLE_TEXT = /^[\w $.:@/-]{0,64}$/
 
 /** Lets values hold refs to persistent actors and their groups. */
 export interface RefHooks {
@@ -61,16 +63,18 @@ function isPlainJson(value: unknown, budget: { left: number }, depth: number): b
   const isArray = Array.isArray(value)
   if (depth >= MAX_PLAIN_DEPTH || Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype))
     return false
-  if (isArray && value.length > budget.left) return false
-  const keys = Object.keys(value)
-  if ((budget.left -= keys.length + 1) < 0 || 'toJSON' in value) return false
-  // an array with a hole or a named property, and an object that would be mistaken for a tag
-  if (isArray ? keys.length !== value.length : keys.length === 1 && keys[0]!.startsWith('$')) return false
+  if (--budget.left < 0 || 'toJSON' in value) return false
   if (isArray) {
-    for (const item of value) if (!isPlainJson(item, budget, depth + 1)) return false
+    // This finds a named property, and the loop a hole. Listing the keys instead would make a string of each index.
+    if ((budget.left -= value.length) < 0 || Object.values(value).length !== value.length) return false
+    for (let at = 0; at < value.length; at++) if (!isPlainJson(value[at], budget, depth + 1)) return false
   } else {
-    for (const key of keys) {
-      budget.left -= key.length >> 8
+    let isFirst = true
+    for (const key in value) {
+      // an object that would be mistaken for a tag
+      if (isFirst && key.startsWith('$') && Object.keys(value).length === 1) return false
+      isFirst = false
+      budget.left -= 1 + (key.length >> 8)
       if (!isPlainJson((value as Record<string, unknown>)[key], budget, depth + 1)) return false
     }
   }
@@ -181,7 +185,7 @@ class Encoder {
       const key = keys[at]!
       // a sole key that starts with $ is escaped with another $, so that it is not mistaken for a tag
       const written = keys.length === 1 && key.startsWith('$') ? `$${key}` : key
-      this.text += `${at === 0 ? '' : ','}${JSON.stringify(written)}:`
+      this.text += `${at === 0 ? '' : ','}${stringText(written)}:`
       this.#child(record, key, record[key])
     }
     this.text += '}'
@@ -208,12 +212,15 @@ class Encoder {
     const stepTo = (at: number): string => (native.deep ? native.step(parts, at) : '')
     switch (native.name) {
       case 'Date':
-        this.text += taggedText(new Date(parts[0] as number))
+        this.text += `{"$date":"${Number.isNaN(parts[0]) ? '' : new Date(parts[0] as number).toISOString()}"}`
         break
-      case 'Uint8Array':
+      case 'Uint8Array': {
+        const { buffer, byteOffset, length } = parts[0] as Uint8Array
         // more bytes than these would only delay the refusal for size
-        this.text += taggedText((parts[0] as Uint8Array).subarray(0, MAX_VALUE_CHARS))
+        const bytes = Buffer.from(buffer, byteOffset, Math.min(length, MAX_VALUE_CHARS))
+        this.text += `{"$bytes":"${bytes.toString('base64')}"}`
         break
+      }
       case 'Map':
         return this.#tagged(TAGS.get('Map')![0], () => this.#pairs(value, parts, stepTo))
       case 'Set':
@@ -300,6 +307,7 @@ class Encoder {
 }
 
 function stringText(text: string): string {
+  if (SIMPLE_TEXT.test(text)) return `"${text}"`
   return isText(text) ? JSON.stringify(text) : `{"$text":${JSON.stringify(JSON.stringify(text))}}`
 }
 
