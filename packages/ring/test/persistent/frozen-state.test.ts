@@ -1,5 +1,5 @@
 // Only a writing turn can change the state of a persistent actor.
-import { behavior, codec, type Context } from '@troupe/actors'
+import { asPlain, behavior, codec, type Context } from '@troupe/actors'
 import { persistent, remind, transaction } from '@troupe/actors/persistent'
 import { simulate } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
@@ -13,6 +13,8 @@ codec(Money, {
   pack: ({ cents }) => cents,
   unpack: (cents: number) => Object.assign(new Money(), { cents }),
 })
+class Stack extends Array<number> {}
+codec(Stack, { name: 'stack', pack: stack => [...stack], unpack: (items: number[]) => Stack.from(items) })
 const first = () => ({
   n: 0,
   list: [{ n: 0 }],
@@ -123,6 +125,34 @@ test('a turn can change any part of a frozen persistent state of plain data, wit
     expect([await ref.ask.all(), constant]).toEqual([expected, parts()])
     code = ctx => ctx.state.at.setTime(1)
     await expect(ref.ask.read()).rejects.toThrow("the readonly handler 'read'")
+  }))
+
+test('a writing turn gets instances, bytes and built-in types as a wake would, and shares none with earlier turns', () =>
+  simulate(1, async sim => {
+    const ref = (await sim.spawn(sharded(persistent(plain)))).at('a')
+    const values = (): object[] => [
+      Stack.of(1, 2),
+      Object.assign(new Money(), { cents: [3] }),
+      Buffer.from('abc').subarray(1),
+      new Float64Array([0.5]),
+      /a/g,
+      new RangeError('far'),
+    ]
+    class Point {
+      x = 1
+    }
+    for (const [stored, expected] of [
+      [values(), values()],
+      [asPlain([new Point()]), [{ x: 1 }]],
+    ] as const) {
+      let seen: object[] = []
+      code = ctx => Object.assign(ctx.state, { values: stored })
+      await ref.ask.write()
+      code = ctx => (seen = Reflect.get(ctx.state, 'values') as object[])
+      await ref.ask.write()
+      expect(seen).toStrictEqual(expected)
+      expect(seen.filter((value, at) => value === stored[at])).toEqual([])
+    }
   }))
 
 test('code of an ended turn cannot assign the state or set a reminder during the turn of another call', () =>

@@ -50,23 +50,18 @@ export class StateSurvey {
     const holders = this.#parentByObject
     if (typeof root === 'object' && root !== null) holders.set(root, undefined)
     // A map visits what is added while it is iterated.
-    for (const object of holders.keys()) {
-      for (const child of this.#childrenOf(object)) {
-        if (typeof child !== 'object' || child === null) continue
-        if (holders.has(child)) this.repeats.push([child, object])
-        else holders.set(child, object)
-      }
-    }
+    for (const object of holders.keys()) this.#visit(object)
   }
-  #childrenOf(object: object): Iterable<unknown> {
-    if (Array.isArray(object)) return Object.values(object)
-    if (!isRecord(object)) {
-      if (object instanceof Map) return [...object.keys(), ...object.values()]
-      if (object instanceof ActorRef && object.limits !== undefined) this.refs.push(object)
-      return object instanceof Set ? object : []
-    }
-    if (Object.getPrototypeOf(object) === null) this.bare.push(object)
-    const children: unknown[] = []
+  #visit(object: object): void {
+    if (Array.isArray(object)) return this.#addAll(Object.values(object), object)
+    const prototype: unknown = Object.getPrototypeOf(object)
+    if (prototype === null) this.bare.push(object)
+    if (prototype === Object.prototype || isRecord(object)) this.#visitFields(object as Record<string, unknown>)
+    else if (object instanceof Map) this.#addAll([...object.keys(), ...object.values()], object)
+    else if (object instanceof Set) this.#addAll([...object], object)
+    else if (object instanceof ActorRef && object.limits !== undefined) this.refs.push(object)
+  }
+  #visitFields(object: Record<string, unknown>): void {
     const symbol = Object.getOwnPropertySymbols(object)[0]
     if (symbol !== undefined) throw new NotSendable(`${this.pathOf(object)}[${String(symbol)}]`, 'a hidden property')
     const [names, keys] = [Object.getOwnPropertyNames(object), Object.keys(object)]
@@ -76,11 +71,18 @@ export class StateSurvey {
       // A descriptor takes twice as long as this lookup, so it is read only for a field that may be an accessor.
       const isGetter = lookUpGetter.call(object, key) !== undefined
       const value = isGetter ? undefined : object[key]
-      if (typeof value === 'object') children.push(value)
+      if (typeof value === 'object') this.#add(value, object)
       else if (value === undefined && !('value' in Object.getOwnPropertyDescriptor(object, key)!))
         this.getters.push([object, key])
     }
-    return children
+  }
+  #addAll(children: readonly unknown[], holder: object): void {
+    for (const child of children) if (typeof child === 'object') this.#add(child, holder)
+  }
+  #add(child: object | null, holder: object): void {
+    if (child === null) return
+    if (this.#parentByObject.has(child)) this.repeats.push([child, holder])
+    else this.#parentByObject.set(child, holder)
   }
 
   /** Returns the path to an object, such as `.items[3]`. With `holder`, it is the path to its last place in that. */

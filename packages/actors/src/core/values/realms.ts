@@ -15,11 +15,11 @@ function sourceOf(prototype: object): string | undefined {
 export function createPrototypeMapper(prototypes: readonly object[]): (prototype: object | null) => object | undefined {
   const bySource = new Map(prototypes.map(local => [sourceOf(local), local]))
   bySource.delete(undefined)
-  const known = new WeakMap(prototypes.map(local => [local, local]))
+  const known = new WeakMap<object, object | null>(prototypes.map(local => [local, local]))
   return prototype => {
     if (prototype === null) return undefined
-    const local = known.get(prototype) ?? bySource.get(sourceOf(prototype))
-    if (local !== undefined) known.set(prototype, local)
-    return local
+    let local = known.get(prototype)
+    if (local === undefined) known.set(prototype, (local = bySource.get(sourceOf(prototype)) ?? null))
+    return local ?? undefined
   }
 }

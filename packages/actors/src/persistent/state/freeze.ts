@@ -3,8 +3,9 @@
 //
 // Invariant: a frozen value reads, compares and copies like the original.
 import { isRecord } from '../../core/values/fields.ts'
-import { serializerOf } from '../../core/values/sendable.ts'
-import { encode, type RefHooks } from '../../store/values.ts'
+import { bytesOf, nativeOf } from '../../core/values/natives.ts'
+import { codecNamed, serializerOf } from '../../core/values/sendable.ts'
+import { decode, encode, type RefHooks } from '../../store/values.ts'
 
 /** `Object.freeze` does not reach the contents of a Map or Set, so hidden properties replace their setters. */
 const REFUSALS: PropertyDescriptorMap = Object.fromEntries(
@@ -22,7 +23,7 @@ const REFUSALS: PropertyDescriptorMap = Object.fromEntries(
  */
 export function freeze(value: unknown, refs: RefHooks, unfrozen: object[]): void {
   if (typeof value !== 'object' || value === null) return
-  if (Array.isArray(value)) for (let at = 0; at < value.length; at++) freeze(value[at], refs, unfrozen)
+  if (isList(value)) for (let at = 0; at < value.length; at++) freeze(value[at], refs, unfrozen)
   else if (isRecord(value)) for (const key in value) freeze(value[key], refs, unfrozen)
   else if (value.constructor === Map || value.constructor === Set) {
     ;(value as Map<unknown, unknown>).forEach((item, key) => {
@@ -34,42 +35,91 @@ export function freeze(value: unknown, refs: RefHooks, unfrozen: object[]): void
   Object.freeze(value)
 }
 
-/** Copies a value of which `freeze` has left only Dates unfrozen. This is several times as fast as decoding its text. */
-export function mutableCopy(value: unknown): unknown {
+/**
+ * Returns what decoding the value's stored text would, in a fraction of the time. Throws NotStorable for an instance that
+ * only `asPlain` around it has let into the store.
+ */
+export function mutableCopy(value: unknown, refs: RefHooks): unknown {
   if (typeof value !== 'object' || value === null) return value
-  if (Array.isArray(value)) {
-    const items: unknown[] = []
-    for (let at = 0; at < value.length; at++) items.push(mutableCopy(value[at]))
+  const prototype = Object.getPrototypeOf(value) as object | null
+  if (prototype === Array.prototype) {
+    const items = [...(value as unknown[])]
+    for (let at = 0; at < items.length; at++)
+      if (typeof items[at] === 'object') items[at] = mutableCopy(items[at], refs)
     return items
   }
-  if (isRecord(value)) {
-    const copy = { ...value }
-    for (const key in copy) if (typeof copy[key] === 'object') copy[key] = mutableCopy(copy[key])
+  if (prototype === Object.prototype || prototype === null) {
+    const copy: Record<string, unknown> = { ...value }
+    for (const key in copy) if (typeof copy[key] === 'object') copy[key] = mutableCopy(copy[key], refs)
     return copy
   }
-  if (value instanceof Date) return new Date(value.getTime())
-  if (value instanceof Map) return new Map(mutableCopy([...value]) as [])
-  return value instanceof Set ? new Set(mutableCopy([...value]) as []) : value
+  if (prototype === Date.prototype) return new Date((value as Date).getTime())
+  if (prototype === Uint8Array.prototype) return new Uint8Array(value as Uint8Array)
+  if (refs.nameOf(value) !== undefined) return value
+  const codec = serializerOf(value)
+  // After its module has been evaluated again, the codec's name leads to the new class.
+  if (codec !== undefined)
+    return codecNamed(codec.tag)!.unpack(mutableCopy(codec.pack(value, undefined), refs), undefined)
+  const native = nativeOf(value, prototype)
+  // The properties of an error may have cycles, and values that the store leaves out.
+  if (native === undefined || (native.deep && native.whole)) return decode(encode(value, refs), refs)
+  const parts = mutableCopy(native.parts(value), refs) as unknown[]
+  return native.deep ? native.fill(native.empty?.(parts, String), parts) : native.make(parts)
 }
 
-/** Gives each byte a character of its own. */
-const BYTES = new TextDecoder('latin1')
+/** Marks the end of an object in a flat list. */
+const END = Symbol('end')
 
-/** Fills `list` with items that change when the value's stored text does, in a fraction of the time to encode it. */
-export function flatten(value: unknown, refs: RefHooks, list: unknown[]): void {
-  if (typeof value !== 'object' || value === null) return void list.push(value)
-  const prototype: unknown = Object.getPrototypeOf(value)
-  list.push(prototype)
-  if (prototype === Date.prototype) return void list.push((value as Date).getTime())
-  if (ArrayBuffer.isView(value)) return void list.push(BYTES.decode(value as Uint8Array))
-  if (Array.isArray(value)) for (let at = 0; at < value.length; at++) flatten(value[at], refs, list)
-  else if (prototype === Object.prototype) {
-    for (const key in value) {
-      list.push(key)
-      flatten((value as Record<string, unknown>)[key], refs, list)
-    }
-  } else if (prototype === Map.prototype || prototype === Set.prototype)
-    flatten([...(value as Set<unknown>)], refs, list)
-  else flatten(refs.nameOf(value) ?? serializerOf(value)?.pack(value, undefined) ?? encode(value, refs), refs, list)
-  list.push(flatten) // marks the end
+/** The contents of some values as a flat list, whose items change when the values' stored text does. */
+export class FlatContents {
+  readonly #refs: RefHooks
+  readonly #items: unknown[] = []
+  #at = 0
+  #hasChanged = false
+
+  constructor(refs: RefHooks) {
+    this.#refs = refs
+  }
+
+  /** Replaces the contents by those of `values`. Returns true if they differ. Throws if a value cannot be stored. */
+  update(values: readonly unknown[]): boolean {
+    this.#at = 0
+    this.#hasChanged = false
+    for (const value of values) this.#add(value)
+    if (this.#at === this.#items.length) return this.#hasChanged
+    this.#items.length = this.#at
+    return true
+  }
+  #add(value: unknown): void {
+    if (typeof value !== 'object' || value === null) return this.#put(value)
+    const prototype: unknown = Object.getPrototypeOf(value)
+    this.#put(prototype)
+    if (prototype === Date.prototype) return this.#put((value as Date).getTime())
+    if (prototype === Object.prototype) {
+      for (const key in value) {
+        this.#put(key)
+        this.#add((value as Record<string, unknown>)[key])
+      }
+    } else if (isList(value)) for (let at = 0; at < value.length; at++) this.#add(value[at])
+    else if (prototype === Map.prototype || prototype === Set.prototype) this.#add([...(value as Set<unknown>)])
+    else return this.#addInstance(value)
+    this.#put(END)
+  }
+  #addInstance(value: object): void {
+    const codec = serializerOf(value)
+    if (codec !== undefined) return this.#add(this.#refs.nameOf(value) ?? codec.pack(value, undefined))
+    if (!ArrayBuffer.isView(value)) return this.#put(encode(value, this.#refs))
+    const [bytes, before] = [bytesOf(value), this.#items[this.#at]]
+    const isSame = ArrayBuffer.isView(before) && Buffer.compare(bytes, before as Uint8Array) === 0
+    this.#put(isSame ? before : bytes.slice())
+  }
+  #put(item: unknown): void {
+    const at = this.#at++
+    if (at < this.#items.length && Object.is(this.#items[at], item)) return
+    this.#items[at] = item
+    this.#hasChanged = true
+  }
 }
+
+/** A subclass of Array that has a codec counts as an instance. */
+const isList = (value: object): value is unknown[] => Array.isArray(value) && serializerOf(value) === undefined

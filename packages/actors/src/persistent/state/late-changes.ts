@@ -9,7 +9,7 @@ import { plainOf } from '../../core/behaviors/definition.ts'
 import { InvalidCall, TurnEnded } from '../../core/errors.ts'
 import { decode } from '../../store/values.ts'
 import type { Activation } from '../activation.ts'
-import { flatten, freeze, mutableCopy } from './freeze.ts'
+import { FlatContents, freeze, mutableCopy } from './freeze.ts'
 
 const LATE = 'was changed outside a turn; await all work inside the handler, or let it call ctx.self.tell'
 /** The messages with which a change of a frozen object fails. */
@@ -21,7 +21,7 @@ export class LateChanges {
   /** The latest state that `freeze` has had, the parts of it that are not frozen, and their flattened contents. */
   #frozen: unknown = undefined
   #unfrozen: object[] = []
-  #contents: unknown[] | undefined = undefined
+  #contents: FlatContents | undefined = undefined
   /** Set if code outside the current turn has read `ctx.state`, until the end of that microtask. */
   #lent: { readonly state: unknown } | undefined = undefined
 
@@ -37,16 +37,19 @@ export class LateChanges {
     if (cell.state === this.#frozen) return
     this.#frozen = cell.state
     if (this.#canFreezeState) freeze(cell.state, refs, (this.#unfrozen = []))
-    this.#contents = this.#flattenContents()
+    this.#updateContents()
   }
   /** Gives a turn that may write a mutable state. */
   thaw(): void {
-    const { cell, storedState } = this.#activation
+    const { cell, storedState, refs } = this.#activation
     this.check()
     if (cell.state !== this.#frozen) return
-    if (!this.#canFreezeState) this.#frozen = this.#contents = undefined
-    else if (this.#unfrozen.every(part => part.constructor === Date)) storedState.adopt(mutableCopy(cell.state))
-    else storedState.rollBack()
+    if (!this.#canFreezeState) return void (this.#frozen = undefined)
+    try {
+      storedState.adopt(mutableCopy(cell.state, refs))
+    } catch {
+      storedState.rollBack() // The text has each instance inside `asPlain` as a plain object.
+    }
   }
 
   /** Returns `ctx.state` for code that may be outside its turn. While another turn is open, that is a frozen copy. */
@@ -105,7 +108,7 @@ export class LateChanges {
     const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
     const isFrozen = cell.state === this.#frozen
-    if (isFrozen ? this.#hasSameContents() : this.#canFreezeState) return false
+    if (isFrozen ? !this.#updateContents() : this.#canFreezeState) return false
     const hasChanged = storedState.hasUnsavedChange() === true
     if (hasChanged) storedState.rollBack()
     return hasChanged
@@ -115,22 +118,16 @@ export class LateChanges {
     const text = this.#activation.storedState.currentText()
     return text !== before && text === this.#activation.storedState.currentText()
   }
-  #hasSameContents(): boolean {
-    const before = this.#contents
-    if (before?.length === 0) return true
-    const now = this.#flattenContents()
-    return now !== undefined && now.length === before?.length && now.every((item, at) => Object.is(item, before[at]))
-  }
-  /** Returns the state's contents as a flat list for comparison, or undefined if the state cannot be stored. */
-  #flattenContents(): unknown[] | undefined {
+  /** Notes the contents of what is not frozen. Returns true if they have changed since the last call, or cannot be stored. */
+  #updateContents(): boolean {
     const { behavior, cell, refs } = this.#activation
-    const list: unknown[] = []
+    if (this.#canFreezeState && this.#unfrozen.length === 0) return false
+    const contents = (this.#contents ??= new FlatContents(refs))
     try {
-      for (const part of this.#canFreezeState ? this.#unfrozen : [plainOf(behavior, cell.state)])
-        flatten(part, refs, list)
-      return list
+      return contents.update(this.#canFreezeState ? this.#unfrozen : [plainOf(behavior, cell.state)])
     } catch {
-      return undefined
+      this.#contents = undefined
+      return true
     }
   }
   #readonlyViolationError(handler: string, cause?: unknown): InvalidCall {
