@@ -43,7 +43,7 @@ const ROOMS: readonly Room[] = [
   ...folders('core/frames core/values core/peers core/behaviors core/actors core/turns core/messaging', NOTHING, true),
   ...folders('core/channels core/supervision core/closing core/moving core/failover', NOTHING, true),
   ...folders('core/goroutines core/context core/offload core/feeds', NOTHING, true),
-  ...folders('core/groups core/cluster core/upgrade core/balance core/thread', NOTHING, true),
+  ...folders('core/groups core/names core/cluster core/upgrade core/balance core/thread', NOTHING, true),
   ...folders('runtime/membership runtime/links', NOTHING, true),
   ...folders('disk', /^(node:(crypto|fs|fs\/promises|path|sqlite|zlib)|msgpackr\/pack)$/),
   room('store', /^packages\/actors\/src\/store\/[\w-]+\.ts$/, NOTHING, true),

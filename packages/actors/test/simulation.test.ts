@@ -13,7 +13,7 @@ import { Core } from '../src/core/thread/core.ts'
 import { Extra } from '../src/core/turns/extra.ts'
 import { UserTimer, Watch } from '../src/core/turns/self-calls.ts'
 import * as frame from '../src/core/frames/frame.ts'
-import { NameRegistry } from '../src/core/cluster/name-registry.ts'
+import { NameTable } from '../src/core/names/name-table.ts'
 import { Timers } from '../src/core/timers.ts'
 import { Turn } from '../src/core/turns/turn.ts'
 import { SimLane } from '../src/testing/simulation/lane.ts'
@@ -198,7 +198,7 @@ describe('what is broken on purpose is found', () => {
     expect(await shows(/stopped before its child/)).toBe(true)
   })
   test('a name that two actors have', async () => {
-    breaks(NameRegistry.prototype, 'claim', () => () => {})
+    breaks(NameTable.prototype, 'claim', () => () => {})
     expect(await shows(/has the name/)).toBe(true)
   })
   test('an ask that never ends', async () => {

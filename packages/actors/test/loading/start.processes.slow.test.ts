@@ -74,7 +74,7 @@ describe('the code of a plain start', () => {
         of(by).flatMap(({ sources }) => sources.filter(one => pattern.test(one))),
     }
   }
-  const CORE = /core\/(thread\/|moving\/|failover\/|cluster\/|supervision\/lifecycle|context\/context)/
+  const CORE = /core\/(thread\/|moving\/|failover\/|names\/|supervision\/lifecycle|context\/context)/
   const ON_DEMAND =
     /src\/(inspect|persistent|workflow|http|store\/sql|runtime\/hub)\/|store\/contract|codec\/wire-|remote-lanes|links\/session|membership\/members|system\/cluster\/cluster|upgrade\/rollout/
 
@@ -91,8 +91,8 @@ describe('the code of a plain start', () => {
     const { kB, matching } = await loadsOf('', 'await (await system.spawn(counter)).ask.add()')
     expect(matching('worker', CORE)).not.toEqual([])
     for (const by of ['import', 'system', 'worker']) expect(matching(by, ON_DEMAND)).toEqual([])
-    expect(kB('worker')).toBeLessThan(1_765)
-    expect(kB('import') + kB('system')).toBeLessThan(1_900)
+    expect(kB('worker')).toBeLessThan(1_685)
+    expect(kB('import') + kB('system')).toBeLessThan(1_810)
   })
 
   test.each([
@@ -103,6 +103,25 @@ describe('the code of a plain start', () => {
     const { matching } = await loadsOf(`threads: 2, balance: '${balance}'`, body)
     const counts = ['import', 'system', 'worker'].map(by => matching(by, /balance\/(eager|rounds|sampling)\.ts/).length)
     expect(counts).toEqual([0, files, 2 * files])
+  })
+
+  const CLUSTER =
+    /core\/(cluster\/|channels\/moves\/(handover|drain)|thread\/(forgetting|calls\/(cluster|stall)-calls))/
+
+  test('no thread loads the code of the cluster for a named actor, its move and the close, without the option node', async () => {
+    const body = `await (await system.spawn(counter, undefined, { name: 'one', on: thread(1) })).move(thread(2))
+      await (await system.lookup(counter, 'one')).ask.add()`
+    const { matching } = await loadsOf('threads: 2', body)
+    expect(matching('worker', /names\/name-table/)).toHaveLength(2)
+    for (const by of ['import', 'system', 'worker']) expect(matching(by, CLUSTER)).toEqual([])
+  })
+
+  test('with the option node, the main thread and the workers load the code of the cluster', async () => {
+    const { matching } = await loadsOf(
+      `threads: 1, node: { name: 'a', cluster: 'loads-' + process.pid }`,
+      'await (await system.spawn(counter)).ask.add()',
+    )
+    for (const by of ['system', 'worker']) expect(matching(by, CLUSTER)).not.toEqual([])
   })
 
   test('a given number of threads starts before the main thread loads the core', async () => {

@@ -5,7 +5,8 @@
 // Claims (core/channels/select/claims.ts) never leave a process, so frames that carry one are left out. So are the
 // frames of rings.
 import { vi } from 'vitest'
-import { callSchemas, callNames } from '../../src/core/thread/call-table.ts'
+import { callNames } from '../../src/core/thread/call-table.ts'
+import { callSchemas } from '../../src/core/thread/cluster-part.ts'
 import * as channel from '../../src/core/frames/channel-frame.ts'
 import * as frame from '../../src/core/frames/frame.ts'
 import { HANDOFF_WORDS, OFFER } from '../../src/core/frames/move-frame.ts'

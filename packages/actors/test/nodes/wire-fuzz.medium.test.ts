@@ -4,7 +4,7 @@
 //
 // SEED in the environment runs others, and FRAMES more of them.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { callSchemas } from '../../src/core/thread/call-table.ts'
+import { callSchemas } from '../../src/core/thread/cluster-part.ts'
 import * as channel from '../../src/core/frames/channel-frame.ts'
 import * as frame from '../../src/core/frames/frame.ts'
 import { FLUSH, FLUSHED, OFFER } from '../../src/core/frames/move-frame.ts'

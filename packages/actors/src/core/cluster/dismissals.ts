@@ -23,6 +23,13 @@ export interface DismissingGateway {
   dismissHere(test: (who: Identity, key: () => string) => boolean): void
 }
 
+/** What a gateway uses to dismiss callers. core/thread/standalone.ts implements it for a single process. */
+export interface ClusterDismissals {
+  readonly gateways: Set<DismissingGateway>
+  /** Dismisses at once on this node. Resolves with the names of the other nodes that have not confirmed in time. */
+  dismiss(kind: string, test: CallerTest): Promise<string[]>
+}
+
 interface Dismissal {
   readonly kind: string
   readonly test: CallerTest
@@ -39,7 +46,7 @@ const KEEP_MS = 30_000
 
 const takesDismissals = ({ release }: NodeInfo): boolean => supports(release, 'dismissals')
 
-export class ClusterDismissals {
+export class DismissalExchange implements ClusterDismissals {
   readonly gateways = new Set<DismissingGateway>()
   readonly #core: ClusterThread
   readonly #recentDismissals = new Set<Dismissal>()
@@ -50,11 +57,10 @@ export class ClusterDismissals {
     this.#core = core
   }
 
-  /** Dismisses at once on this node. Resolves with the names of the other nodes that have not confirmed in time. */
   dismiss(kind: string, test: CallerTest): Promise<string[]> {
     const core = this.#core
     for (const gateway of this.gateways) gateway.dismissHere(test)
-    if (core.platform.node === undefined || core.phase.isClosed) return Promise.resolve([])
+    if (core.phase.isClosed) return Promise.resolve([])
     return new Promise(done => {
       const outcomes = new Map<string, boolean>()
       const resolve = (): void => {

@@ -7,7 +7,7 @@
 // - A handoff that fails, or has not ended by then, is logged.
 import type { SystemScope } from '../context/scope.ts'
 import { messageOf } from '../errors.ts'
-import type { ClusterThread } from './thread.ts'
+import type { JoinableThread } from './thread.ts'
 
 /** The total time that a node declared down has to rejoin, hand over data that only it holds, and leave again. */
 const LAST_HANDOFF_TIMEOUT_MS = 10_000
@@ -20,7 +20,7 @@ export interface RejoinedNode {
 /** A task that runs after this node was declared down. `rejoin` resolves with a new system that is a cluster member. */
 export type LastHandoff = (rejoin: () => Promise<SystemScope>) => Promise<void>
 
-export async function runLastHandoffs(core: ClusterThread, startNode: () => Promise<RejoinedNode>): Promise<void> {
+export async function runLastHandoffs(core: JoinableThread, startNode: () => Promise<RejoinedNode>): Promise<void> {
   let next: Promise<RejoinedNode> | undefined
   const rejoin = async (): Promise<SystemScope> => (await (next ??= startNode())).system
   const unfinished = new Map(

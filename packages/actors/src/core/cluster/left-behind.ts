@@ -7,6 +7,7 @@ import type { Address } from '../actors/address.ts'
 import { nameWithKey } from '../actors/display-names.ts'
 import { identify } from '../actors/keys.ts'
 import { traitsOf } from '../behaviors/traits.ts'
+import { isLostToDeadline, LATE, type Left, MAY_HAVE_ACTORS } from '../closing/unmoved-actors.ts'
 import type { ActorId } from '../errors.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'
 import { roleOf } from '../supervision/work-rules.ts'
@@ -15,20 +16,8 @@ import type { Cell } from '../turns/cell.ts'
 import { keepsStateInMemory, lostDependents } from './lost-dependents.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** An actor that could not be moved off the node, and the reason. */
-export interface Left {
-  readonly actor: ActorId
-  /** Set for a key of a group. */
-  readonly key?: string
-  readonly why: string
-  /** Set by `leave` if the actor's state has ended with the node, because no store or replica has it. */
-  readonly lost?: true
-}
-
 /** Why an actor stays when all other nodes have left, or are leaving too. */
 export const NO_OTHER_NODE = 'no other node is up'
-export const MAY_HAVE_ACTORS = 'may not have moved its actors'
-const LATE = 'its handler, its step or its move did not end in time, or no other node was up'
 /** How long the list waits for other nodes: to confirm the last moves, and again to name descendants. */
 const ANSWER_TIMEOUT_MS = 500
 const CONFIRMATION_POLL_MS = 5
@@ -119,9 +108,6 @@ export function joinLists(lists: readonly Left[][]): Left[] {
   }
   return [...joined.values()]
 }
-
-/** True if more time might have saved a state. */
-export const isLostToDeadline = ({ why, lost }: Left): boolean => why.endsWith(lost ? LATE : MAY_HAVE_ACTORS)
 
 /** Logs one line for all losses. The actors of the last node, or of nodes that stop together, are meant to end. */
 export function logLosses(core: ClusterThread, left: readonly Left[]): void {

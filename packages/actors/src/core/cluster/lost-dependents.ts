@@ -11,7 +11,7 @@ import { roleOf } from '../supervision/work-rules.ts'
 import { withTimeout } from '../timeout.ts'
 import type { Cell } from '../turns/cell.ts'
 import { managesOwnWork } from '../turns/work/under-way.ts'
-import type { Left } from './left-behind.ts'
+import type { Left } from '../closing/unmoved-actors.ts'
 import type { ClusterThread } from './thread.ts'
 
 interface Family {

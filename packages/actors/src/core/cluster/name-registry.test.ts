@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import type { Address } from '../actors/address.ts'
 import { NodeRefused } from '../errors.ts'
-import { keyOf, NameRegistry } from './name-registry.ts'
+import { keyOf } from '../names/name-table.ts'
+import { NameRegistry } from './name-registry.ts'
 import type { ClusterThread } from './thread.ts'
 
 const OTHER = 4_112

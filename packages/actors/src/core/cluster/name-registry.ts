@@ -1,14 +1,13 @@
-// The table of all actor names. It lives on one main thread: that of the process, or in a cluster that of the oldest
-// node whose main thread is not blocked.
+// The table of all actor names of a cluster. It lives on the main thread of the oldest node whose main thread is not
+// blocked.
 //
 // Invariants:
-// - A name has one entry. An actor that has had the name loses it only to one that has answered that it is alive.
 // - A new registry starts empty, and reports a name as free only after every node has reported its names.
 // - If an entry may be stale, the registry probes its actor. The thread that hosts the actor claims the name again; a
 //   thread that finds the actor stopped releases the name.
 import type { Address } from '../actors/address.ts'
-import { nameKey } from '../behaviors/protocol.ts'
-import { NameTaken, NodeRefused } from '../errors.ts'
+import { NodeRefused } from '../errors.ts'
+import { keyOf, type NameEntry, NameTable } from '../names/name-table.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import { runInBatches } from '../supervision/loss-backlog.ts'
 import { NameTombstones } from './name-tombstones.ts'
@@ -19,21 +18,8 @@ const REMINDER_INTERVAL_MS = 1_000
 /** A node ignores a reminder until it has the answer to its report. */
 const SECOND_REPORT_DELAY_MS = 20
 
-interface Entry {
-  readonly name: string
-  readonly address: Address
-  /** The main thread of the process that has the actor; 0 for this process. */
-  readonly claimer: number
-  /**
-   * Set after a move or a thread loss, until the actor's process has registered the name again. The actor is probed
-   * meanwhile.
-   */
-  readonly isDoubtful?: true
-}
-
-export class NameRegistry {
+export class NameRegistry extends NameTable {
   readonly #core: ClusterThread
-  readonly #entries = new Map<string, Entry>()
   /** Main threads of other nodes that may have names which are not in the table yet. */
   readonly #unreported = new Set<number>()
   /**
@@ -42,16 +28,13 @@ export class NameRegistry {
    */
   readonly #cleared = new Set<number>()
   /** The entries of lost threads that wait for their probe. One that a caller needs is probed at once. */
-  readonly #unprobed = new Map<string, Entry>()
-  /**
-   * By name: a second actor that claims it. It gets the name once that is free, unless it was told that it has lost.
-   */
-  readonly #rivals = new Map<string, Entry & { hasLost?: true }>()
-  /** In a cluster: the actors whose names have just been released. */
+  readonly #unprobed = new Map<string, NameEntry>()
+  /** The actors whose names have just been released. */
   readonly #released: NameTombstones
   #cancelReminder: (() => void) | undefined
 
   constructor(core: ClusterThread) {
+    super(core)
     this.#core = core
     this.#released = new NameTombstones(() => core.platform.now())
   }
@@ -59,9 +42,9 @@ export class NameRegistry {
   /** Clears the table because the registry has moved. `isHere`: it has moved to this thread. */
   reset(isHere: boolean): void {
     const { nodes, threadIds, peers } = this.#core
-    for (const { claimer } of this.#entries.values()) this.#cleared.add(claimer)
-    this.#entries.clear()
-    this.#rivals.clear()
+    for (const { claimer } of this.entries.values()) this.#cleared.add(claimer)
+    this.entries.clear()
+    this.rivals.clear()
     this.#unreported.clear()
     this.#cancelReminder?.()
     if (!isHere) return
@@ -92,54 +75,21 @@ export class NameRegistry {
   }
 
   /** Looks up an actor by name. Throws NodeRefused if there is no entry but some node has yet to report its names. */
-  find(key: string): Address | undefined {
+  override find(key: string): Address | undefined {
     this.#probe(key)
-    const entry = this.#entries.get(key)
-    if (entry === undefined) this.#checkComplete()
-    return entry?.address
+    if (!this.entries.has(key)) this.#checkComplete()
+    return super.find(key)
   }
-  /**
-   * Registers a name. Throws NameTaken if another actor has it, or NodeRefused if it is not known yet whether it is
-   * free. `isNew`: the actor has not had the name before.
-   */
-  claim(name: string, address: Address, isNew: boolean, claimer: number): void {
+  /** Throws NodeRefused if it is not known yet whether the name is free. */
+  override claim(name: string, address: Address, isNew: boolean, claimer: number): void {
     const key = keyOf(name, address)
     if (isNew) this.#probe(key)
-    const entry = this.#entries.get(key)
-    if (entry === undefined) {
-      if (isNew) this.#checkComplete()
-    } else if (!entry.address.equals(address)) {
-      // The holder may have moved before its node went down. That is known once all nodes have acknowledged the loss.
-      if (this.#isDown(entry.claimer, claimer))
-        throw new NodeRefused(
-          `the node of ${entry.address.id} is down, and not all other nodes know that yet; try again`,
-        )
-      if (isNew) throw nameTaken(name, entry.address)
-      return this.#resolveNameConflict(key, entry.address, { name, address, claimer })
-    }
-    this.#entries.set(key, { name, address, claimer })
-  }
-  /** Asks whether `holder` is alive before `rival` loses its name. A blocked thread may report a holder that has stopped. */
-  #resolveNameConflict(key: string, holder: Address, rival: Entry & { hasLost?: true }): void {
-    const { calls } = this.#core
-    const known = this.#rivals.get(key)
-    if (known?.address.equals(rival.address) === false)
-      throw new NodeRefused(`it is not known yet which actor has the name '${rival.name}'; try again`)
-    if (known?.hasLost && this.#rivals.delete(key)) throw nameTaken(rival.name, holder)
-    if (known !== undefined) return
-    this.#rivals.set(key, rival)
-    void calls.hasEnded(holder).then(hasEnded => {
-      if (this.#rivals.get(key) !== rival) return
-      if (hasEnded) return this.release(rival.name, holder)
-      // The probe of the name's holder makes the second actor claim the name again.
-      rival.hasLost = true
-      calls.named(rival.address, rival.name)
-    })
-  }
-  #free(key: string): void {
-    const rival = this.#rivals.get(key)
-    this.#entries.delete(key)
-    if (this.#rivals.delete(key)) this.passed(rival!.name, rival!.address, rival!.claimer, rival!.claimer)
+    const entry = this.entries.get(key)
+    if (entry === undefined && isNew) this.#checkComplete()
+    // The holder may have moved before its node went down. That is known once all nodes have acknowledged the loss.
+    if (entry?.address.equals(address) === false && this.#isDown(entry.claimer, claimer))
+      throw new NodeRefused(`the node of ${entry.address.id} is down, and not all other nodes know that yet; try again`)
+    super.claim(name, address, isNew, claimer)
   }
   /**
    * True if the node that holds a name is down. A registration from another incarnation of that node proves this, even
@@ -151,24 +101,23 @@ export class NameRegistry {
       nodes.isDown(holder) || (holder !== claimer && nameOf(threadIds.node(holder)) === nameOf(threadIds.node(claimer)))
     )
   }
-  release(name: string, address: Address): void {
-    const key = keyOf(name, address)
-    if (this.#core.threadIds.self !== '') this.#released.add(address.id)
-    if (this.#rivals.get(key)?.address.equals(address) === true) this.#rivals.delete(key)
-    if (this.#entries.get(key)?.address.equals(address) === true) this.#free(key)
+  override release(name: string, address: Address): void {
+    this.#released.add(address.id)
+    super.release(name, address)
   }
   /**
    * Records that a named actor moved from the process `from` to `to`. Probes it, as it may have moved on or stopped
    * since.
    */
   passed(name: string, address: Address, from: number, to: number): void {
-    const key = keyOf(name, address)
-    const entry = this.#entries.get(key)
-    // The release comes from the actor's new process, so it may have overtaken this notice.
-    if (entry === undefined && this.#released.has(address.id)) return
-    if (entry !== undefined && (entry.claimer !== from || !entry.address.equals(address))) return
-    this.#entries.set(key, { name, address, claimer: to, isDoubtful: true })
-    this.#core.calls.named(address, name)
+    const entry = this.entries.get(keyOf(name, address))
+    if (entry === undefined || (entry.claimer === from && entry.address.equals(address)))
+      this.enterAndProbe({ name, address, claimer: to })
+  }
+  protected override enterAndProbe(entry: NameEntry): void {
+    // The release comes from the actor's new process, so it may have overtaken the notice of the move.
+    if (this.entries.has(keyOf(entry.name, entry.address)) || !this.#released.has(entry.address.id))
+      super.enterAndProbe(entry)
   }
   #checkComplete(): void {
     const [thread] = this.#unreported
@@ -185,13 +134,13 @@ export class NameRegistry {
    */
   claimerGone(thread: number, hasReplacement: boolean): void {
     this.#unreported.delete(thread)
-    const probed = new Map<string, Entry>()
-    for (const [key, entry] of this.#entries) {
+    const probed = new Map<string, NameEntry>()
+    for (const [key, entry] of this.entries) {
       // An earlier probe may have been lost with that thread.
       if (entry.claimer === thread || entry.isDoubtful) probed.set(key, entry)
       if (entry.claimer !== thread) continue
-      if (hasReplacement || entry.isDoubtful) this.#entries.set(key, { ...entry, isDoubtful: true })
-      else this.#free(key)
+      if (hasReplacement || entry.isDoubtful) this.entries.set(key, { ...entry, isDoubtful: true })
+      else this.free(key)
     }
     if (probed.size === 0) return
     // Defer the liveness probes: this thread's routing learns of the loss only after the name registry does.
@@ -206,12 +155,4 @@ export class NameRegistry {
     const entry = this.#unprobed.get(key)
     if (this.#unprobed.delete(key)) this.#core.calls.named(entry!.address, entry!.name)
   }
-}
-
-export function keyOf(name: string, { protocol }: Address): string {
-  return nameKey(protocol.name, name)
-}
-
-export function nameTaken(name: string, { id }: Address): NameTaken {
-  return new NameTaken(`the name '${name}' belongs to ${id}; look that actor up, or choose another name`, { actor: id })
 }

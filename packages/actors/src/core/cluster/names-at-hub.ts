@@ -6,12 +6,11 @@ import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { ClusterThread } from './thread.ts'
 
-export function keepNameAtHub({ calls, threadIds }: ClusterThread, name: string, address: Address): void {
-  if (threadIds.self === '') return
+export function keepNameAtHub({ calls }: ClusterThread, name: string, address: Address): void {
   calls.tellHub('hubNotice', ['name', address.id])
   calls.tellHub('claim', [name, new ActorRef(address, undefined), false])
 }
 
-export function forgetNameAtHub({ calls, threadIds }: ClusterThread, address: Address): void {
-  if (threadIds.self !== '') calls.tellHub('hubNotice', ['nameGone', address.id])
+export function forgetNameAtHub({ calls }: ClusterThread, address: Address): void {
+  calls.tellHub('hubNotice', ['nameGone', address.id])
 }

@@ -74,7 +74,7 @@ export class Stalls {
    */
   noteGuest(...threads: number[]): void {
     const { platform, threadIds, calls } = this.#core
-    if (platform.thread !== 0 || threadIds.self === '') return
+    if (platform.thread !== 0) return
     for (const thread of threads) {
       const id = threadIds.node(thread)
       if (this.#guestNodes.has(id)) continue
@@ -85,12 +85,12 @@ export class Stalls {
 
   /**
    * While `isAwaited` returns true, repeatedly asks the networking thread of `thread`'s node to confirm that `thread`
-   * is stalled and need not be awaited. Does nothing unless `thread` is a main thread in a cluster. Returns a function
+   * is stalled and need not be awaited. Does nothing unless `thread` is a main thread. Returns a function
    * that cancels the request.
    */
   requestVouch(thread: number, request: VouchRequest, isAwaited: () => boolean, onVouched: OnVouched): () => void {
     const core = this.#core
-    if (core.threadIds.self === '' || !core.threadIds.isMain(thread)) return ignore
+    if (!core.threadIds.isMain(thread)) return ignore
     const ticket = ++this.#lastTicket
     const end = (): void => {
       this.#requests.delete(ticket)
@@ -147,7 +147,6 @@ export class Stalls {
    * stalled.
    */
   unlessMainStalls<T>(answer: Promise<T>, instead: () => T | Promise<T>): Promise<T> {
-    if (this.#core.threadIds.self === '') return answer
     const fallBack = (): T | Promise<T> => {
       this.#overdueCalls++
       answer.finally(() => this.#overdueCalls--).catch(ignore)

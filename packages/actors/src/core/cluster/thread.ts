@@ -5,27 +5,38 @@ import type { Address } from '../actors/address.ts'
 import type { ClosingThread } from '../closing/thread.ts'
 import type { FailoverThread } from '../failover/thread.ts'
 import type { LastHandoff } from './last-handoff.ts'
-import type { Left } from './left-behind.ts'
-import type { Names } from './names.ts'
+import type { Left } from '../closing/unmoved-actors.ts'
+import type { NodeStages } from './leave.ts'
+import type { NameThread } from '../names/thread.ts'
+import type { ClusterNames } from './names.ts'
 import type { Nodes } from './nodes.ts'
 import type { Retirements } from './retire.ts'
 import type { OrderBarriers } from './order-barriers.ts'
 import type { Stalls } from './stalls.ts'
 import type { Sites } from '../peers/sites.ts'
 
-type Base = FailoverThread & ClosingThread
+type Base = FailoverThread & ClosingThread & NameThread
 
-export interface ClusterThread extends Base {
-  readonly core: ClusterThread
-  readonly groups: Base['groups'] & { endSettled(force: boolean): void }
+/** A thread of a node. It has installed core/thread/cluster-part.ts. */
+export type ClusterThread = JoinableThread & ClusterServices & { readonly core: ClusterThread }
+
+/** The services that only the threads of a node have. core/thread/standalone.ts has those of any other thread. */
+export interface ClusterServices {
   readonly nodes: Nodes
-  readonly names: Names
+  readonly names: ClusterNames
   readonly retirements: Retirements
+  readonly stalls: Stalls
+  readonly barriers: OrderBarriers
+  readonly nodeStages: NodeStages
+}
+
+/** What the cluster's services need from the rest of the core. Every thread has it. */
+export interface JoinableThread extends Base {
+  readonly core: JoinableThread
+  readonly groups: Base['groups'] & { endSettled(force: boolean): void }
   readonly sites: Sites
   /** The cache of `systemOf`. */
   readonly systemAddresses: Map<number, Address>
-  readonly stalls: Stalls
-  readonly barriers: OrderBarriers
   readonly inbound: Base['inbound'] & {
     receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
   }
@@ -39,11 +50,8 @@ export interface ClusterThread extends Base {
   /** Records the replacement of a lost thread; NOBODY if it has none. */
   setReplacement(lost: number, replacement: number): void
   readonly calls: Base['calls'] & {
-    /** Probes a named actor. Its name is claimed again if it is alive, and released otherwise. */
-    named(address: Address, name: string): void
     /** Resolves with undefined if the actor's node cannot answer. */
     lostTree(address: Address, why: string): Promise<Left[] | undefined>
-    hasEnded(address: Address): Promise<boolean>
     ask(thread: number, operation: ClusterRequest, args: unknown): Promise<unknown>
     send(thread: number, operation: ClusterNotice, args: unknown): void
     sendInOrder(thread: number, operation: 'barrier', args: unknown): void
@@ -84,7 +92,6 @@ type ClusterNotice =
   | 'downHeard'
   | 'goneBefore'
   | 'lostBefore'
-  | 'leaseReport'
   | 'forgotNodes'
   | 'present'
   | 'allPresent'

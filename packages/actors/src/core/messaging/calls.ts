@@ -26,14 +26,23 @@ export interface SystemCall<Thread> {
 
 export abstract class Calls<Name extends string, Thread extends MessagingThread> {
   protected readonly core: Thread
-  readonly #calls: readonly SystemCall<Thread>[]
+  /** The calls that this thread can run, by name. */
+  readonly #calls: Record<string, SystemCall<Thread> | undefined>
   readonly #names: readonly Name[]
   /** For each pending idempotent control call to an actor: the function that repeats it after a thread is lost. */
   readonly #pending = new Map<Ask, () => Promise<unknown>>()
-  constructor(core: Thread, names: readonly string[], calls: Readonly<Record<Name, SystemCall<Thread>>>) {
+  constructor(core: Thread, names: readonly string[], calls: Readonly<Record<string, SystemCall<Thread>>>) {
     this.core = core
     this.#names = names as readonly Name[]
-    this.#calls = this.#names.map(name => calls[name])
+    this.#calls = { ...calls }
+  }
+  /** Adds the calls of an optional part. */
+  define(calls: Readonly<Record<string, SystemCall<Thread>>>): void {
+    Object.assign(this.#calls, calls)
+  }
+  /** Runs an operation on this thread, at once. */
+  protected runHere(operation: Name, args: unknown): unknown {
+    return this.#calls[operation]!.run(this.core, args as never, this.core.platform.thread)
   }
 
   /** Runs an operation on a thread, and resolves with its result. */
@@ -175,7 +184,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
    * that the message names is not trusted.
    */
   allows(operation: number, from: number): boolean {
-    const by = this.#calls[operation]?.by // An unknown operation is allowed here, and fails in `receive`.
+    const by = this.#calls[this.#names[operation]!]?.by // An unknown operation is allowed here, and fails in `receive`.
     return by === 'hub' ? from === HUB : by !== 'node' || from < FIRST_REMOTE_THREAD
   }
 
@@ -184,7 +193,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     const { core } = this
     const name = this.#names[operation]!
     const { thread } = core.platform
-    const inOrder = this.#calls[operation]?.repliesInOrder === true
+    const inOrder = this.#calls[name]?.repliesInOrder === true
     // The answer may come long after the caller's node has ended.
     const pin = from < FIRST_REMOTE_THREAD ? undefined : (core.threadIds.pins.get(from) ?? core.threadIds.pin(from))
     const answer = (value: unknown): void => {
@@ -197,7 +206,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
       else core.deadLetter(core.systemOf(thread), name, 'unreadable')
     }
     try {
-      const result = this.#calls[operation]!.run(core, args() as never, from)
+      const result = this.#calls[name]!.run(core, args() as never, from)
       if (result instanceof Promise) result.then(answer, failed)
       else answer(result)
     } catch (error) {

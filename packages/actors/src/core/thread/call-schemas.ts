@@ -40,8 +40,6 @@ export type CallSchema =
 
 /** The services of the receiving thread that the handlers of internal RPCs between threads may use. */
 export interface CalledThread extends WholeThread {
-  /** The handlers of the control calls that the installed parts have supplied. */
-  readonly partCalls: Part['calls']
   /** This thread's client of the store of persistent actors (store/client.ts), once an actor has needed it. */
   readonly storeClient: { close(ms: number): Promise<number> } | undefined
   /** The indexes of the persistent groups that were spawned on this thread (persistent/indexes/group-index.ts). */
@@ -55,33 +53,32 @@ export interface CalledThread extends WholeThread {
 }
 
 /** An internal RPC between threads, with the schema that validates its arguments if other nodes may send it. */
-export interface CoreCall extends SystemCall<CalledThread> {
+export interface CoreCall<Thread = CalledThread> extends SystemCall<Thread> {
   readonly schema: CallSchema | undefined
 }
-type Run<Args> = (core: CalledThread, args: Args, from: number) => unknown
-
-type PartCall = 'sample' | 'balance'
-/** An optional part of the core. All threads of a system that uses it call `Core.install` before they read a frame. */
-export interface Part {
-  readonly calls: Partial<Record<PartCall, Run<never>>>
-}
-/** Defines a call between the threads of this node whose handler an optional part supplies. */
-export const ofPart = (name: PartCall): CoreCall =>
-  byNode((core, args: never, from) => core.partCalls[name]!(core, args, from))
+type Run<Args, Thread> = (core: Thread, args: Args, from: number) => unknown
 
 /** Defines a call that any thread of any node may make. Only the first `least` arguments are required. */
-export function byAll<Args>(items: readonly CallSchema[], run: Run<Args>, least = items.length): CoreCall {
+export function byAll<Args, Thread = CalledThread>(
+  items: readonly CallSchema[],
+  run: Run<Args, Thread>,
+  least = items.length,
+): CoreCall<Thread> {
   return { by: 'all', schema: { items, least }, run }
 }
 /** Marks a call whose reply reports an actor's end, and so must not overtake the messages that the actor has sent. */
 export const endingCall = (call: CoreCall): CoreCall => ({ ...call, repliesInOrder: true })
 /** Defines a call that only threads of this node may make. */
-export const byNode = <Args>(run: Run<Args>): CoreCall => ({ by: 'node', schema: undefined, run })
+export function byNode<Args, Thread = CalledThread>(run: Run<Args, Thread>): CoreCall<Thread> {
+  return { by: 'node', schema: undefined, run }
+}
 /** Defines an internal RPC that only this process's hub (its networking thread) may send. */
-export const byHub = <Args>(run: Run<Args>): CoreCall => ({ by: 'hub', schema: undefined, run })
+export function byHub<Args, Thread = CalledThread>(run: Run<Args, Thread>): CoreCall<Thread> {
+  return { by: 'hub', schema: undefined, run }
+}
 
 /** Returns the cell of the actor that a call has been routed to, or undefined if the actor has ended. */
-export const cellOf = (core: CalledThread, { address }: ActorRef): Cell | undefined =>
+export const cellOf = (core: Pick<CalledThread, 'directory' | 'routes'>, { address }: ActorRef): Cell | undefined =>
   core.directory.at(core.routes.of(address))
 
 const items = (...schemas: CallSchema[]): CallSchema => ({ items: schemas })

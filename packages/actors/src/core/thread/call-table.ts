@@ -1,15 +1,16 @@
 // The table of all control calls between threads. The files in calls/ define them, by subject.
 //
 // Invariant: a call's position in NAMES is its number on the wire, in every release. Add new names at the end.
-import type { CallSchema, CoreCall } from './call-schemas.ts'
+import type { balancePart } from './balance-part.ts'
+import type { CoreCall } from './call-schemas.ts'
 import { channelCalls } from './calls/channel-calls.ts'
-import { clusterCalls } from './calls/cluster-calls.ts'
+import type { clusterCalls } from './calls/cluster-calls.ts'
 import { messageCalls } from './calls/message-calls.ts'
 import { moveCalls } from './calls/move-calls.ts'
 import { nameCalls } from './calls/name-calls.ts'
 import { runCalls } from './calls/run-calls.ts'
 import { spawnCalls } from './calls/spawn-calls.ts'
-import { stallCalls } from './calls/stall-calls.ts'
+import type { stallCalls } from './calls/stall-calls.ts'
 import { storeCalls } from './calls/store-calls.ts'
 import { supervisionCalls } from './calls/supervision-calls.ts'
 import { threadCalls } from './calls/thread-calls.ts'
@@ -43,20 +44,17 @@ const NAMES = [
 export type CallName = Exclude<(typeof NAMES)[number], typeof UNUSED>
 export const callNames: readonly string[] = NAMES
 
-export const calls: Readonly<Record<CallName, CoreCall>> = {
+/** The calls that a thread knows only once it has installed an optional part (part.ts). */
+type PartCallName = keyof typeof balancePart.calls | keyof typeof clusterCalls | keyof typeof stallCalls
+/** The calls that every thread knows. */
+export const calls: Readonly<Record<Exclude<CallName, PartCallName>, CoreCall>> = {
   ...channelCalls,
-  ...clusterCalls,
   ...messageCalls,
   ...moveCalls,
   ...nameCalls,
   ...runCalls,
   ...spawnCalls,
-  ...stallCalls,
   ...storeCalls,
   ...supervisionCalls,
   ...threadCalls,
 }
-/** The argument schema of each call, by call number. Undefined for a call that other nodes may not make. */
-export const callSchemas: readonly (CallSchema | undefined)[] = NAMES.map(name =>
-  name === UNUSED ? undefined : calls[name].schema,
-)

@@ -23,7 +23,7 @@ export function earlierLeases(ctx: Sends, longest: number): number | Promise<num
   if (name === undefined) return 0
   const lostMs = cell!.extra!.as === undefined ? 0 : core.takeover.lastLossAt + longest - core.platform.now()
   const args = [name, cell!.address.id, longest] as const
-  if (core.platform.thread === 0) return Math.max(lostMs, core.nodes.leaseServers.succeed(...args))
+  if (core.platform.thread === 0) return Math.max(lostMs, core.leaseServers.succeed(...args))
   const answer = core.noted(core.calls.ask(0, 'earlierLeases', args), 'the main thread')
   return answer.then(ms => Math.max(lostMs, ms as number))
 }
@@ -32,7 +32,7 @@ export function reportLeases(ctx: Sends, ms: number, hasEnded: boolean): void {
   const { core, cell } = receiver(ctx)
   const name = nameOf(cell!)
   if (name !== undefined && (cell!.extra!.as === undefined || (hasEnded && ms > 0)))
-    core.nodes.leaseServers.report(name, cell!.address.id, ms, hasEnded)
+    core.leaseServers.report(name, cell!.address.id, ms, hasEnded)
 }
 
 /** True if the ref leads to a key whose state is in the store. Such a state holds no open reply, and no plain actor's ref. */

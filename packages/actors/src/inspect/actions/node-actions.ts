@@ -4,7 +4,7 @@
 // answers expels itself, and a silent one is removed by the voters once its leases have run out.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Left } from '../../core/cluster/left-behind.ts'
+import type { Left } from '../../core/closing/unmoved-actors.ts'
 import { dataPath } from '../../disk/data-path.ts'
 import { gapsOf } from '../../hosting/backup.ts'
 import type { MembersWire } from '../../runtime/hub/inspection.ts'

@@ -8,6 +8,7 @@ import * as frame from '../../core/frames/frame.ts'
 import { FENCE } from '../../core/frames/move-frame.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { calls } from '../../core/thread/call-table.ts'
+import { clusterCalls } from '../../core/thread/calls/cluster-calls.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { SharedTable } from './shared-table.ts'
 import { FrameValidator, makeDeadlineRelative } from './wire-frame.ts'
@@ -25,7 +26,7 @@ const peer = new PeerTables({ places, protocols, methods, lives: () => 3 }, 'a~1
 peer.take(record('methods', 0, ['add', 'get']))
 peer.take(record('protocols', 0, ['{"name":"p","version":1,"methods":["add"]}']))
 peer.take(record('places', 0, ['b~1/2', 'c~1/0']))
-const gate = new FrameValidator([], [calls.find.schema, calls.downHeard.schema, calls.drain.schema])
+const gate = new FrameValidator([], [calls.find.schema, clusterCalls.downHeard.schema, clusterCalls.drain.schema])
 
 const FAR = 4096
 const number = (text: string): number => places.number(text)

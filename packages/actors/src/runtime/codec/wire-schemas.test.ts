@@ -1,6 +1,7 @@
 // The arguments of calls between nodes, as they are and as they should not be.
 import { describe, expect, test } from 'vitest'
-import { callSchemas, callNames } from '../../core/thread/call-table.ts'
+import { callNames } from '../../core/thread/call-table.ts'
+import { callSchemas } from '../../core/thread/cluster-part.ts'
 import { snapshotSchema, errorSchema, type CallSchema, subscribersSchema } from '../../core/thread/call-schemas.ts'
 import { packError, TroupeError } from '../../core/errors.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'

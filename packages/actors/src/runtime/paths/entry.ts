@@ -2,7 +2,7 @@
 //
 // Invariant: the hub must know which threads actors have moved in from, and may already have reported that none has. So
 // an arriving actor is flagged first, and accepted only if its node is not down after that (remote-flags.ts).
-import { callSchemas } from '../../core/thread/call-table.ts'
+import { callSchemas } from '../../core/thread/cluster-part.ts'
 import { HANDOFF, homeOf } from '../../core/frames/frame.ts'
 import { OFFER } from '../../core/frames/move-frame.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'

@@ -9,16 +9,7 @@
 // - Messages are handled and jobs are finished, unless the program abandons them or the node is expelled.
 // - Whatever a stage has cut off is reported once, by the close.
 import { checkOptions } from '../../client/check-options.ts'
-import { drainChannels } from '../../core/channels/moves/drain.ts'
-import {
-  awaitMessagesInTransit,
-  type Drained,
-  drainNode,
-  drainOrder,
-  handOverAtClose,
-  leaveNode,
-  requestBypass,
-} from '../../core/cluster/leave.ts'
+import type { Drained } from '../../core/cluster/leave.ts'
 import { type CutOff, InvalidCall, SystemClosed } from '../../core/errors.ts'
 import { checkTimeout } from '../../core/option-checks.ts'
 import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../../core/closing/close.ts'
@@ -93,12 +84,7 @@ export class Shutdown {
     checkOptions('drain', options, ['deadline'])
     const { deadline = LEAVE_TIMEOUT_MS } = options
     const { at } = this.#deadlineIn(timeToMove('drain', deadline))
-    return await this.#asLeavingNode('drain', async () => {
-      const drained = await drainNode(this.#core, this.#process, drainOrder(this.#core, at, 'drain'))
-      const channels = await drainChannels(this.#core, this.#process.threads(), at)
-      await requestBypass(this.#core, this.#process.threads(), at)
-      return channels.length === 0 ? drained : { ...drained, channels }
-    })
+    return await this.#asLeavingNode('drain', () => this.#core.nodeStages!.drain(this.#process, at))
   }
 
   async leave(options: CloseOptions = {}): Promise<Drained> {
@@ -148,8 +134,7 @@ export class Shutdown {
 
   #handOver(deadline: Deadline, movesEnd: number, messages: Ending['messages']): Promise<Drained> {
     return (this.#handingOver ??= this.#asLeavingNode('leave', async cluster => {
-      const drained = await leaveNode(
-        this.#core,
+      const drained = await this.#core.nodeStages!.leave(
         this.#ending(deadline, messages, () => this.isClosing),
         movesEnd,
         this.#core.platform.node?.dataDir === undefined ? undefined : ms => this.#finishCopies(ms),
@@ -203,11 +188,11 @@ export class Shutdown {
       () => false,
     )
     const isMember = this.cluster?.isExpelled === false && this.#handingOver === undefined
-    if (isMember && core.nodes.others.length > 0) await awaitMessagesInTransit(core, ending)
+    if (isMember && core.nodes.others.length > 0) await core.nodeStages!.beforeActorsStop(ending)
     let incomplete = await stopActors(core, ending)
     if (process.usesStore()) incomplete = await drainStore(core, process.threads(), deadline, incomplete)
     if (isMember && !this.cluster!.isExpelled && core.nodes.others.length > 0)
-      await handOverAtClose(core, process.threads(), deadline)
+      await core.nodeStages!.afterActorsStop(process.threads(), deadline)
     rejectAsks(core)
     await core.offloads.close()
     await process.endThreads(THREAD_EXIT_TIMEOUT_MS)

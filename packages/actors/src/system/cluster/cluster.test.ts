@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { Cluster, type HubHandle, type StartHub } from './cluster.ts'
 import { ThreadPhase } from '../../core/thread-phase.ts'
-import type { Core } from '../../core/thread/core.ts'
+import type { ClusterThread } from '../../core/cluster/thread.ts'
 
 const hub: HubHandle = { joined: async () => true, order() {}, close: async () => {} }
 
@@ -12,7 +12,7 @@ test.each<[string, (events: Parameters<StartHub>[0]) => void, object]>([
 ])('one that %s says so, and closes', async (_, happens, said) => {
   const heard: unknown[] = []
   const cluster = new Cluster(
-    {} as Core,
+    {} as ClusterThread,
     (event, data) => heard.push([event, data]),
     () => heard.push('closes'),
   )
@@ -35,7 +35,7 @@ test('its health says whether it is a member, has a majority, and is leaving', a
     phase: new ThreadPhase(),
     threadIds: { self: 'a~1' },
     platform: { leased: () => leased },
-  } as unknown as Core
+  } as unknown as ClusterThread
   const cluster = new Cluster(
     core,
     () => {},

@@ -1,6 +1,7 @@
 // Joins a system to its cluster: at its start, and once more for a last handoff if it is expelled.
 import { setImmediate } from 'node:timers' // Imported, so that a test's fake timers do not replace it.
-import { type RejoinedNode, runLastHandoffs } from '../../core/cluster/last-handoff.ts'
+import type { RejoinedNode } from '../../core/cluster/last-handoff.ts'
+import type { ClusterThread } from '../../core/cluster/thread.ts'
 import { NodeRefused } from '../../core/errors.ts'
 import type { UnresolvedNodeSettings } from '../options/node-options.ts'
 import type { HubThread } from '../../runtime/hub/thread.ts'
@@ -34,8 +35,9 @@ export async function joinCluster(
   store: NodeStore | undefined = main.store,
 ): Promise<boolean> {
   const expelled = (): void => (main.signals ? main.signals.onExpelled() : void main.shutdown.closeExpelled())
-  main.cluster = new main.nodeCode!.Cluster(main.core, main.emit, expelled, others => {
-    const core = main.core
+  const { Cluster, runLastHandoffs } = main.nodeCode!
+  const core = main.core as unknown as ClusterThread
+  main.cluster = new Cluster(core, main.emit, expelled, others => {
     if (core.lastHandoffs.size === 0 || main.shutdown.isClosing) return undefined
     return runLastHandoffs(core, () => rejoin(main, Hub, [...settings.join, ...others]))
   })

@@ -3,11 +3,9 @@ import { createRequire } from 'node:module'
 import { InvalidCall } from '../../core/errors.ts'
 import type { Reach } from '../../core/peers/node-settings.ts'
 import type { RemoteCode } from '../../runtime/threads/node-platform.ts'
-import type { Cluster } from './cluster.ts'
+import type * as Code from './node-code.ts'
 
-export interface NodeCode extends RemoteCode {
-  readonly Cluster: typeof Cluster
-}
+export type NodeCode = RemoteCode & typeof Code
 
 /** `reach` is undefined if the node has no direct connections between threads, which then need no sockets. */
 export async function loadNodeCode(reach: Reach | undefined): Promise<NodeCode> {

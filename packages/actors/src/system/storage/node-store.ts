@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { StoreIdentity } from '../../core/platform.ts'
-import type { ClusterThread } from '../../core/cluster/thread.ts'
+import type { JoinableThread } from '../../core/cluster/thread.ts'
 import { isBundled } from '../../runtime/offload/own-files.ts'
 import { NodeConnection, PortConnection, type StoreAccess } from '../../runtime/store/port-connection.ts'
 import { StoreThread } from '../../runtime/store/store-thread.ts'
@@ -90,7 +90,7 @@ export class NodeStore extends NodeConnection {
   }
 
   /** Opens the store. Rejects with StoreUnusable at once, and with StoreUnavailable if it stays down. */
-  async open(core: ClusterThread): Promise<void> {
+  async open(core: JoinableThread): Promise<void> {
     const until = core.platform.now() + OPEN_TIMEOUT_MS
     const opened = async (): Promise<void> => {
       while (this.#info === undefined && core.platform.now() < until) {
@@ -112,7 +112,7 @@ export class NodeStore extends NodeConnection {
   }
 
   /** Rejects with StoreUnusable if the cluster, which this node has just joined, uses another store than the open one. */
-  async compare(core: ClusterThread & NodeThread): Promise<void> {
+  async compare(core: JoinableThread & NodeThread): Promise<void> {
     void this.#audit(core)
     if (this.#info === undefined) return
     // An outage does not fail the join: the first use of the store compares again.
@@ -121,7 +121,7 @@ export class NodeStore extends NodeConnection {
   }
 
   /** One audit is enough, as the later of two processes sees the earlier one. */
-  async #audit(core: ClusterThread & NodeThread): Promise<void> {
+  async #audit(core: JoinableThread & NodeThread): Promise<void> {
     await this.#present.promise
     while (!this.#isClosed) {
       try {
@@ -136,7 +136,7 @@ export class NodeStore extends NodeConnection {
   }
 
   /** Makes the store refuse a node that is down. Only a node with a majority may say so, and waits until it has one. */
-  async expel(core: ClusterThread, node: string): Promise<void> {
+  async expel(core: JoinableThread, node: string): Promise<void> {
     const { platform } = core
     for (; this.health !== undefined && !this.#isClosed; await core.sleep(EXPEL_RETRY_DELAY_MS)) {
       const sender = senderOf(platform)

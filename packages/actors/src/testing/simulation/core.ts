@@ -16,9 +16,9 @@ import type { HeldValue } from '../../core/channels/value.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Context } from '../../core/context/context.ts'
 import { balancePart } from '../../core/thread/balance-part.ts'
+import { clusterPart } from '../../core/thread/cluster-part.ts'
 import { Core } from '../../core/thread/core.ts'
 import { GoContext } from '../../core/context/go-context.ts'
-import { Names } from '../../core/cluster/names.ts'
 import { SystemClosed } from '../../core/errors.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import { type RootSpawnOptions, Spawning, type SpawnOptions } from '../../core/context/spawn.ts'
@@ -29,7 +29,6 @@ import type { SimThread } from './thread.ts'
 import { currentScope, WaitScope, trackWait, within } from './waiting.ts'
 
 export class SimCore extends Core {
-  override readonly names: Names
   override readonly spawning: Spawning
   override readonly channels: Channels
   readonly #thread: SimThread
@@ -37,10 +36,10 @@ export class SimCore extends Core {
   constructor(thread: SimThread, limits: SystemLimits) {
     super(thread, { ...limits, readonlyChecks: 'all' })
     this.#thread = thread
-    this.names = new SimNames(this)
     this.spawning = new SimSpawning(this, thread)
     this.channels = new SimChannels(this)
     this.install(balancePart)
+    if (this.platform.node !== undefined) this.install(clusterPart)
   }
   override emit(event: string, data: unknown): void {
     this.#thread.world.scheduler.story.event(this.#thread, event, data)
@@ -75,12 +74,6 @@ export class SimCore extends Core {
   }
   override ready(address: Address, owner: LiveActor | undefined, key?: string): Promise<void> {
     return trackWait(`room in the mailbox of ${address.id}`, super.ready(address, owner, key))
-  }
-}
-
-class SimNames extends Names {
-  override find(behavior: BehaviorValue, name: string): Promise<Address | undefined> {
-    return trackWait(`the lookup of '${name}'`, super.find(behavior, name))
   }
 }
 

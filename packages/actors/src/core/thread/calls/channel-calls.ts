@@ -1,11 +1,9 @@
 // The control calls that move and find the homes of channels. Operations on channels have frames of their own.
 import { sendersByKey } from '../../channels/failed-senders.ts'
-import { drainHomes, usedChannels } from '../../channels/moves/drain.ts'
-import { handOver, type HandoverStep, type TakeCall, takeHome } from '../../channels/moves/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../../channels/moves/lookup.ts'
 import { holdingsOf } from '../../channels/moves/sides.ts'
 import type { AdoptCall, ForwardingRecord } from '../../channels/moves/relocation.ts'
-import { byAll, byNode, channelSchemas } from '../call-schemas.ts'
+import { byAll, byNode } from '../call-schemas.ts'
 
 export const channelCalls = {
   adopt: byNode((core, [state, ring]: AdoptCall, from) => core.channels.adopt(state, from, ring)),
@@ -16,10 +14,6 @@ export const channelCalls = {
   formerly: byNode((core, all: ForwardingRecord[]) => {
     for (const entry of all) core.channels.entries.takeOverForwarding(entry)
   }),
-  leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
-  usedChannels: byNode((core, [ms]: [number]) => usedChannels(core.channels, ms)),
-  drainChannels: byNode((core, call: [ms: number, used: number[] | undefined]) => drainHomes(core.channels, ...call)),
-  takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
   channelSides: byAll(['thread', 'whole'], (core, key: KeyWire) => holdingsOf(core.channels, keyFromWire(key))),
   channelSenders: byAll(['thread', 'whole'], (core, key: KeyWire) => sendersByKey(core.channels, keyFromWire(key))),

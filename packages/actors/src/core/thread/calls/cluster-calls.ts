@@ -1,12 +1,16 @@
-// The control calls that follow nodes as they join, leave and fail.
+// The control calls that follow nodes as they join, leave and fail. Only a node has them (cluster-part.ts).
+import type { ActorRef } from '../../actors/ref.ts'
+import { drainHomes, usedChannels } from '../../channels/moves/drain.ts'
+import { handOver, type HandoverStep, type TakeCall, takeHome } from '../../channels/moves/handover.ts'
 import { Drain } from '../../cluster/drain.ts'
-import type { LeaseReport } from '../../cluster/lease-servers.ts'
-import { encodeList, leftBehind } from '../../cluster/left-behind.ts'
+import { encodeList, leftBehind, lostTree } from '../../cluster/left-behind.ts'
 import type { DrainOrder } from '../../cluster/remaining-work.ts'
+import type { ClusterThread } from '../../cluster/thread.ts'
 import type { NodeInfo } from '../../peers/node-settings.ts'
 import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
-import { byAll, byHub, byNode, list } from '../call-schemas.ts'
+import { byAll, byHub, byNode, cellOf, channelSchemas, list } from '../call-schemas.ts'
 import { checkEndedNodes } from '../forgetting.ts'
+import type { Part } from '../part.ts'
 
 export const clusterCalls = {
   node: byHub((core, [node]: [NodeInfo]) => core.nodes.update(node)),
@@ -14,6 +18,11 @@ export const clusterCalls = {
   /** Moves all movable actors of the receiving thread to other nodes. */
   drain: byNode((core, [order]: [DrainOrder]) => new Drain(core, order).run()),
   leftBehind: byNode((core, [order]: [DrainOrder]) => leftBehind(core, order.stage === 'last').then(encodeList)),
+  lostTree: byAll(['ref', 'text'], (core, [ref, why]: [ActorRef, string]) => lostTree(core, cellOf(core, ref), why)),
+  leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
+  usedChannels: byNode((core, [ms]: [number]) => usedChannels(core.channels, ms)),
+  drainChannels: byNode((core, call: [ms: number, used: number[] | undefined]) => drainHomes(core.channels, ...call)),
+  takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
   bypass: byAll([list('thread')], (core, [threads]: [ThreadNumber[]], from) =>
     core.retirements.bypass(from, numbersOf(threads)),
   ),
@@ -72,12 +81,6 @@ export const clusterCalls = {
   ),
   /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
   lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
-  leaseReport: byAll(['text', 'text', 'number', 'flag'], (core, report: LeaseReport) =>
-    core.nodes.leaseServers.note(...report),
-  ),
-  earlierLeases: byNode((core, args: [name: string, successor: string, longest: number]) =>
-    core.nodes.leaseServers.succeed(...args),
-  ),
   listCallers: byAll([list('text')], (core, [kinds]: [string[]]) => core.nodes.dismissals.listCallers(kinds)),
   dismissCallers: byAll(
     [list('text'), { either: ['none', list('text')] }],
@@ -88,4 +91,18 @@ export const clusterCalls = {
   forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
   farLost: byHub((core, [thread, inOrder]: [number, boolean]) => core.nodes.threadLost(thread, inOrder)),
   farHeir: byHub((core, [thread, replacement]: [number, number]) => core.nodes.threadReplaced(thread, replacement)),
-}
+  /**
+   * To the cluster's registry of actor names: the sending process has registered all the names that its actors already
+   * had.
+   */
+  claimed: byAll([], (core, _, from) => core.names.claimedBy(from)),
+  nameArriving: byNode((core, [name, ref, at]: [string, ActorRef, number]) =>
+    core.names.arrivingBy(name, ref.address, at),
+  ),
+  /** To the name registry: a named actor of the sending process moves to another node. */
+  namePassed: byAll(['text', 'ref', 'thread'], (core, [name, ref, to]: [string, ActorRef, ThreadNumber], from) =>
+    core.names.passedBy(name, ref.address, from, to.number),
+  ),
+  /** Sent by the cluster's registry of actor names while it still waits for this process to list its named actors. */
+  reportNames: byAll([], (core, _, from) => core.names.reportAgain(from)),
+} satisfies Part<ClusterThread>['calls']

@@ -1,11 +1,11 @@
-// The control calls that move actors: on request, for balance, and for an upgrade.
+// The control calls that move actors: on request, and for an upgrade.
 import type { ActorRef } from '../../actors/ref.ts'
 import { moveKeys } from '../../moving/evacuation.ts'
 import type { BatchHeader } from '../../moving/key-batches.ts'
 import { refExpander, type ShortRef } from '../../moving/ref-lists.ts'
 import { evacuate, type EvacuationLimits } from '../../upgrade/evacuation.ts'
 import type { Moment, ThreadNumber } from '../../values/local-numbers.ts'
-import { behaviorSchema, byAll, byNode, cellOf, list, ofPart, shortRefSchema } from '../call-schemas.ts'
+import { behaviorSchema, byAll, byNode, cellOf, list, shortRefSchema } from '../call-schemas.ts'
 import { emitMovedKeys, type MovedKeys } from '../../moving/carried-keys.ts'
 
 export const moveCalls = {
@@ -28,9 +28,6 @@ export const moveCalls = {
     core.handoffs.batches.headers.set(from, header)
   }),
   movedKeys: byNode((core, report: MovedKeys) => emitMovedKeys(core, report)),
-  sample: ofPart('sample'),
-  /** Shares load-balancing hints, such as a handler's measured turn duration, between the threads of one process. */
-  balance: ofPart('balance'),
   /** To a thread that is being replaced: moves its actors to the replacement, returns their number, and then ends. */
   evacuate: byNode((core, [limits]: [EvacuationLimits]) => evacuate(core, limits)),
   /** Resolves when the receiving thread has loaded the new behavior versions of all hot code upgrades. */

@@ -1,6 +1,8 @@
 // The control calls that let threads make progress while a main thread is blocked (core/cluster/stalls.ts).
+import type { ClusterThread } from '../../cluster/thread.ts'
 import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
 import { byAll, byNode, list } from '../call-schemas.ts'
+import type { Part } from '../part.ts'
 
 export const stallCalls = {
   /**
@@ -26,4 +28,4 @@ export const stallCalls = {
   barrier: byAll(['thread', 'whole'], (core, [source, ticket]: [ThreadNumber, number], from) =>
     core.barriers.raise(from, source.number, ticket),
   ),
-}
+} satisfies Part<ClusterThread>['calls']

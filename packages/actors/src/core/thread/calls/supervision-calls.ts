@@ -1,6 +1,5 @@
 // The control calls that stop and watch actors, and link children to their parents.
 import { isPerNode } from '../../supervision/work-rules.ts'
-import { lostTree } from '../../cluster/left-behind.ts'
 import type { ActorRef } from '../../actors/ref.ts'
 import type { TroupeError } from '../../errors.ts'
 import { watched } from '../../supervision/death-watch.ts'
@@ -27,7 +26,6 @@ export const supervisionCalls = {
     return cell !== undefined && hasWork(cell)
   }),
   stopIfIdle: byAll(['ref'], (core, [ref]: [ActorRef]) => stopIfIdle(cellOf(core, ref))),
-  lostTree: byAll(['ref', 'text'], (core, [ref, why]: [ActorRef, string]) => lostTree(core, cellOf(core, ref), why)),
   hasEnded: byAll(['ref'], (core, [ref]: [ActorRef]) => hasStopped(cellOf(core, ref))),
   watch: byAll(['ref', 'ref'], (core, [ref, watcher]: [ActorRef, ActorRef]) =>
     watched(core, ref.address, cellOf(core, ref), watcher.address),

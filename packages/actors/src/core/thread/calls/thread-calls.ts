@@ -1,6 +1,7 @@
 // The control calls that report to the main thread, close a thread, and take over for a lost one.
 import type { CloseRequest } from '../../closing/close-stages.ts'
 import { rejectAsks } from '../../closing/shutdown.ts'
+import type { LeaseReport } from '../../failover/lease-servers.ts'
 import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
 import { byAll, byNode, type CalledThread, list } from '../call-schemas.ts'
 
@@ -40,4 +41,10 @@ export const threadCalls = {
     core.takeover.revived(numbersOf(lost))
     core.names.revived(from, names)
   }),
+  leaseReport: byAll(['text', 'text', 'number', 'flag'], (core, report: LeaseReport) =>
+    core.leaseServers.note(...report),
+  ),
+  earlierLeases: byNode((core, args: [name: string, successor: string, longest: number]) =>
+    core.leaseServers.succeed(...args),
+  ),
 }

@@ -7,7 +7,7 @@
 //   the last end of any node or thread.
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { supports } from '../peers/release.ts'
-import type { ClusterThread } from './thread.ts'
+import type { FailoverThread } from './thread.ts'
 
 /** `ms` is the longest lease of a running server. For one that has ended, it is the time until its last lease ends. */
 export type LeaseReport = [name: string, server: string, ms: number, hasEnded: boolean]
@@ -23,14 +23,14 @@ interface Server {
 const TOMBSTONE_MS = 60_000
 
 export class LeaseServers {
-  readonly #core: ClusterThread
+  readonly #core: FailoverThread
   /** The known lease servers, by actor id. */
   readonly #servers = new Map<string, Server>()
   #lastNodeEndAt = -Infinity
   /** When a node was last lost whose lock servers do not report their leases. */
   #lastUnreportedLossAt = -Infinity
 
-  constructor(core: ClusterThread) {
+  constructor(core: FailoverThread) {
     this.#core = core
   }
 
