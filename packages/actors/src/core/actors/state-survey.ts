@@ -10,12 +10,12 @@ import { type FieldPath, isRecord } from '../values/fields.ts'
 import { formatKey } from '../values/sendable.ts'
 import { ActorRef } from './ref.ts'
 
-/** A property of a plain object, a position in an array, or `undefined` for a place in a Map or a Set. */
+/** One step of a path into a state: a property name, an array index, or `undefined` for an entry of a Map or Set. */
 type PathStep = string | number | undefined
 
 const lookUpGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, name: string) => unknown
 
-/** Returns the parts of a state that are copied as they are, at the paths that they have in it. */
+/** Returns the parts of a state that no `snapshot` or `restore` hook rebuilds, at their original paths. */
 export function statePartsCopiedAsIs(behavior: BehaviorValue, state: unknown): unknown {
   if (behavior.snapshot === undefined && behavior.restore === undefined) return state
   const inner = behavior[wraps]?.inner
@@ -26,7 +26,7 @@ export function statePartsCopiedAsIs(behavior: BehaviorValue, state: unknown): u
 
 /** True if a plain object has no getter and no hidden property. */
 export function hasOnlyDataFields(object: object): boolean {
-  // These two lists take much less time than the one of `Reflect.ownKeys`.
+  // Listing an object's names and symbols separately is much faster than `Reflect.ownKeys`.
   for (const key of Object.getOwnPropertyNames(object)) {
     const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key)!
     if (!enumerable || writable === undefined) return false
@@ -37,19 +37,19 @@ export function hasOnlyDataFields(object: object): boolean {
 export class StateSurvey {
   readonly bare: object[] = []
   readonly getters: [holder: object, name: string][] = []
-  /** The refs that have options of `with`. */
+  /** The actor refs in the state that carry options from `ref.with`. */
   readonly refs: ActorRef[] = []
   /** The second and later occurrences of objects in the state, each with its parent object. */
   readonly repeats: [object: object, holder: object][] = []
   /** Maps each object of the state to the parent object in which it was found first. */
   readonly #parentByObject = new Map<object, object | undefined>()
 
-  /** Throws NotSendable for a hidden property, which no copy can keep. */
+  /** Walks the state. Throws NotSendable for a hidden property, which a copy of the state would lose. */
   constructor(behavior: BehaviorValue, state: unknown) {
     const root = statePartsCopiedAsIs(behavior, state)
     const holders = this.#parentByObject
     if (typeof root === 'object' && root !== null) holders.set(root, undefined)
-    // A map visits what is added while it is iterated.
+    // Iterating a Map also visits the entries added meanwhile, so this loop walks the whole state without recursion.
     for (const object of holders.keys()) this.#visit(object)
   }
   #visit(object: object): void {
@@ -85,14 +85,14 @@ export class StateSurvey {
     else this.#parentByObject.set(child, holder)
   }
 
-  /** Returns the path to an object, such as `.items[3]`. With `holder`, it is the path to its last place in that. */
+  /** Returns an object's path in the state, such as `.items[3]`. With `holder`, to its last place in `holder`. */
   pathOf(object: object, holder?: object): string {
     const steps = holder
       ? [...this.#pathStepsTo(holder), pathStepsFromParent(holder, object).at(-1)]
       : this.#pathStepsTo(object)
     return steps.map(step => (typeof step === 'string' ? formatKey(step) : `[${step ?? '…'}]`)).join('')
   }
-  /** Returns the names that lead to an object, or undefined if it lies in an array, a Map or a Set. */
+  /** The property names that lead from the state to an object, or undefined if it is in an array, Map or Set. */
   fieldPathOf(object: object): FieldPath | undefined {
     const steps = this.#pathStepsTo(object)
     return steps.every(step => typeof step === 'string') ? steps : undefined

@@ -58,7 +58,7 @@ export class Home {
   copiedUntil = 0
   /** True if that backlog has also had its second ring, for a thread that polls it. */
   isCopiedTwice = false
-  /** Lets `tryReceive` on other threads see the next values. Set while there are peers, if the threads share memory. */
+  /** A copy of the next values in shared memory, so that `tryReceive` on other threads of the process can take them. */
   preview: Preview | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
@@ -76,7 +76,7 @@ export class Home {
   #returned = 0
   #hasEndedReceiver = false
   /**
-   * Pending confirmations of values sent to other threads. The channel does not end meanwhile, as one may come back.
+   * How many confirmations of values sent to other threads are pending. The channel cannot end while one may return.
    */
   #confirmations = 0
   #isRetryScheduled = false
@@ -198,7 +198,7 @@ export class Home {
     return value
   }
 
-  /** Removes the first values of the buffer, which have left it through shared memory. */
+  /** Removes the first `count` values of the channel's buffer, which other threads have taken through shared memory. */
   removeFirst(count: number): void {
     this.#returned = Math.max(0, this.#returned - count)
     for (; count > 0; count--) this.buffer.shift()
@@ -425,7 +425,7 @@ export class Home {
       waiter.ended()
     }
   }
-  /** For a drained channel: true until the threads that got its last values have confirmed them. Asks those if need be. */
+  /** True until the threads that got a drained channel's last values have confirmed them. Asks them if need be. */
   #awaitsReturns(): boolean {
     if (this.peers === undefined || this.peers.served.size === 0) return this.#confirmations > 0
     this.#confirmations++

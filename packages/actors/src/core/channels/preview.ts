@@ -23,14 +23,14 @@ import { NOTHING } from './way.ts'
 /** Operations that follow a preview sooner than this get the next one only from a timer, after DELAY_MS. */
 const MIN_INTERVAL_MS = 0.5
 const DELAY_MS = 2
-/** A preview starts with this many cells. Of a backlog that is too large to move, it shows only so many values. */
+/** The initial number of slots in the shared-memory copy of a channel's next values. A huge backlog gets no more. */
 const FIRST_CELLS = 64
-/** A preview takes no further value once it has this many bytes. */
+/** The shared-memory copy of a channel's next values takes no further value once it has this many bytes. */
 const MAX_BYTES = 4 * 2 ** 20
 /** A large preview that no try empties delays the next by 1 ms for each so many values and bytes, to limit the copying. */
 const PER_MS = { values: 64, bytes: 2 ** 18 }
 
-/** A preview is listed in a gauge of its own, under a key that no channel has. */
+/** Returns the key under which a channel's preview (its next values in shared memory) is listed. No channel has it. */
 const previewOf = (key: ChannelKey): RingName => ({
   key: keyOf(birthOf(key) + 2 ** 16, serialOf(key)),
   capacity: MAX_VALUES_TO_MOVE,
@@ -52,7 +52,7 @@ export class Preview {
   constructor(home: Home) {
     this.#home = home
   }
-  /** Call this before each operation of the home. */
+  /** Ends the shared-memory copy of the channel's next values. Call it before each operation of the owning thread. */
   interrupt(): void {
     if (this.#shown !== undefined) this.#end(this.#shown)
     if (this.#timer.slot >= 0) return
@@ -86,7 +86,7 @@ export class Preview {
     if (!isWhole) hold.ring.seal()
     gauge!.lend(hold.seats.address, core.platform.thread, 0)
   }
-  /** Returns false if the preview ends at a value that it cannot hold. */
+  /** Copies the channel's next values into shared memory. False if it stops at a value that does not fit there. */
   #fill(shown: Shown): boolean {
     const { core, buffer, senders } = this.#home
     const { hold, values } = shown
@@ -104,7 +104,7 @@ export class Preview {
         sender?.local?.publish()
         scratch.encode(core, packable(value))
         bytes += scratch.end - scratch.start
-        // A user's codec may have used the channel.
+        // Encoding runs the user's codecs, which may have used the channel and so ended this preview.
         if (this.#shown !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
           entries.undo()
           return false
@@ -139,19 +139,19 @@ export class Preview {
       home.senders.remove(sender)
       sender.accepted()
     }
-    // To unpin may release this very channel, which must not happen in the middle of its operation.
+    // Unpinning a channel end may free this very channel, so defer that until its current operation has ended.
     for (const key of values.flatMap(({ pins }) => pins)) void Promise.resolve().then(() => entries.unpin(key))
     if (taken.length > 0) home.settle()
   }
 }
 
-/** Takes the next value of a remote home's preview, or returns NOTHING. Throws if the next value is not in the preview. */
+/** Takes the next value that the owning thread has put into shared memory, or NOTHING. Throws if it is out of reach. */
 export function takePreviewed(chan: Chan): HeldValue {
   const { core, proxy } = chan
   const { claims, channels, platform } = core
   const entry = previewOf(proxy!.key)
   const gauge = Gauge.find(platform.gauges, entry.key)
-  // An earlier receive of this thread is on its way, and must get the next value.
+  // A pending receive of this thread must get the next value, so `tryReceive` must not overtake it.
   if (gauge === undefined || chan.countRemoteWaits(false) > 0) return NOTHING
   const rings = channels.ensureRings()
   const outcome = rings.withListed(entry, gauge, ({ ring, seats }) => {
@@ -161,7 +161,7 @@ export function takePreviewed(chan: Chan): HeldValue {
     const outcome = ring.pop(rings.incoming, 0)
     if (holds && outcome === 'ok') claims.chooseHeld(...claim)
     else if (holds) claims.release(...claim)
-    // The home's end of a preview seals it too, but unlists it first.
+    // A ring that is sealed but still listed means that the next value did not fit. An ended preview is unlisted first.
     return outcome === 'sealed' && gauge.ringOf(entry.key) !== seats.address ? 'blocked' : outcome
   })
   if (outcome !== 'ok' && outcome !== 'sealed') return NOTHING

@@ -22,7 +22,7 @@ import { Port } from './ring/port.ts'
 import type { Requeued, RingHold, RingLocation, Rings } from './ring/rings.ts'
 import { RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
 
-/** A ring starts with at most this many cells. */
+/** A channel's shared-memory ring starts with at most this many slots. */
 const FIRST_CELLS = 1024
 /** A small capacity gets spare cells, for the values that `trySend` sends to waiting receivers. */
 const MIN_CELLS = 64

@@ -1,7 +1,7 @@
 // Decides whether a channel's buffer is in a ring or at its home. Other code only reports reasons for the home, through
 // `Chan.needHome`, and ring-control.ts carries the decision out.
 
-/** To end a ring copies its values, so a backlog above this keeps the ring, unless that would be wrong. */
+/** Leaving a ring copies its values to the heap, so a larger backlog stays there unless it must move. */
 export const MAX_CHEAP_BACKLOG = 1_024
 
 /**
@@ -9,39 +9,39 @@ export const MAX_CHEAP_BACKLOG = 1_024
  * reason ends only a ring with a small backlog.
  */
 const REASONS = {
-  /** The ring cannot take a value, or another thread has sealed it. */
+  /** A value does not fit into the channel's shared-memory ring, or another thread has sealed the ring. */
   sealed: 'event',
   /** A channel operation must take effect after others that were sent to the home, or that wait on other threads. */
   order: 'event',
   /** A thread of this process has ended, and the ring may point into its memory. */
   threadEnded: 'event',
-  /** No other thread has an end any more. */
+  /** No other thread holds an end of the channel any more, so it needs no shared memory. */
   unshared: 'event',
-  /** The home's thread only passes values to itself, which is faster in its own heap. */
+  /** Only the owning thread sends and receives, which is faster in its own heap than in shared memory. */
   localUse: 'optional event',
-  /** The ring has grown and is idle, so a small one should follow it. */
+  /** The channel's ring has grown and is now idle, so a small one should replace it. */
   oversized: 'optional event',
   /** Another node holds an end of the channel. */
   otherNode: 'state',
-  /** The buffer has a value that no ring can take. */
+  /** The channel's buffer holds a value that cannot be put into shared memory. */
   misfit: 'state',
   /** The buffer has a large backlog that has been in a ring and back. A thread that polls it gets one more copy. */
   copiedBacklog: 'state',
-  /** Frames for the home are on their way, or a close waits for them. */
+  /** Operations of other threads are on their way to the channel's owner, or a close waits for them. */
   inTransit: 'state',
-  /** A stopped receiver returns a value, or a loop with `prefetch` may. */
+  /** A stopped receiver is returning a value to the channel, or a loop with `prefetch` may do so. */
   returnedValue: 'state',
   /** A waiter has lost its turn in a ring because its thread was late. */
   overtaken: 'optional state',
-  /** The home, or a thread with an end, is about to leave. */
+  /** The thread that owns the channel, or one that holds an end of it, is about to exit or leave the cluster. */
   leaving: 'state',
-  /** The channel or its stream has failed, or the home must find out whether it has. */
+  /** The channel or its stream has failed, or its owning thread must find out whether it has. */
   failure: 'state',
 } as const
 export type HomeReason = keyof typeof REASONS
 type Place = 'ring' | 'home'
 
-/** Returns where the buffer belongs. `false` stands for a reason that does not apply. */
+/** Decides whether a channel's buffer belongs in shared memory or in its owner's heap. `false` reasons are ignored. */
 export function chooseWay(current: Place, reasons: readonly (HomeReason | false)[], backlog: number): Place {
   for (const reason of reasons) {
     if (reason === false) continue

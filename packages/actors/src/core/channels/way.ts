@@ -26,9 +26,9 @@ export interface Way<Wait> {
   readonly kind: 'local' | 'ring' | 'remote'
   /** Sends a value if it need not wait, and returns NOTHING. Otherwise returns the value to queue. */
   put(value: unknown, owner: Cell | undefined): unknown
-  /** Like `put`, but returns whether it has sent, and a value that is not sent stays untouched. */
+  /** Sends a value only if that needs no waiting, and returns whether it has. An unsent value is left untouched. */
   offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean
-  /** Returns the next value, which must be decoded at once, or NOTHING or DRAINED. A poll is a try that cannot wait. */
+  /** Takes the channel's next value, which must be decoded at once. Returns NOTHING or DRAINED if there is none. */
   get(isTry: boolean, isPoll: boolean): unknown
   /** Queues a blocked send or receive. Throws NotSendable. */
   enter(wait: Wait): void

@@ -13,20 +13,20 @@ import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
 
 export type CallerTest = (who: Identity) => boolean
-/** A caller, with a text that is equal for equal callers. */
+/** An authenticated HTTP caller, with a string key that is equal for equal identities. */
 export type ListedCaller = [key: string, who: Identity]
 
 export interface DismissingGateway {
-  /** Lists the HTTP callers of these kinds that have something open. A caller that the list may miss is dismissed. */
+  /** Lists the callers of these identity kinds with an open request or feed. Any the list may miss is dismissed. */
   listCallers(kinds: readonly string[]): Promise<ListedCaller[]>
-  /** Dismisses the callers that pass `test`, which can ask for their keys. */
+  /** Makes the callers at this gateway for which `test` returns true authenticate again. */
   dismissHere(test: (who: Identity, key: () => string) => boolean): void
 }
 
 /** What a gateway uses to dismiss callers. core/thread/standalone.ts implements it for a single process. */
 export interface ClusterDismissals {
   readonly gateways: Set<DismissingGateway>
-  /** Dismisses at once on this node. Resolves with the names of the other nodes that have not confirmed in time. */
+  /** Makes matching callers authenticate again on all nodes. Resolves with the nodes that did not confirm in time. */
   dismiss(kind: string, test: CallerTest): Promise<string[]>
 }
 
@@ -39,7 +39,7 @@ interface Dismissal {
   readonly resolve: () => void
 }
 
-/** How long `dismiss` waits for the confirmations. */
+/** How long `api.dismiss` waits for the other nodes to confirm that they have dismissed their callers. */
 const CONFIRM_TIMEOUT_MS = 5_000
 /** How long a dismissal is kept for new nodes, which may serve callers before this one learns that they have joined. */
 const KEEP_MS = 30_000
@@ -69,13 +69,13 @@ export class DismissalExchange implements ClusterDismissals {
       }
       const cancel = core.later(CONFIRM_TIMEOUT_MS, resolve)
       this.#recentDismissals.add({ kind, test, at: core.platform.now(), outcomes, resolve })
-      // A node's release is unknown until a link to it exists, which any notice opens.
+      // A node's protocol release is unknown until a connection to it exists, and sending any message opens one.
       for (const { id, release } of core.nodes.others)
         if (release === 0) core.calls.send(core.threadIds.number(`${id}/0`), 'goneBefore', [[], [], []])
       this.update()
     })
   }
-  /** Goes on with the recent dismissals. Call it when the nodes have changed. */
+  /** Sends the recent dismissals to the nodes that lack them. Call it when the cluster's members have changed. */
   update(): void {
     if (this.#recentDismissals.size === 0) return
     const nodes = this.#core.nodes.others.filter(node => node.release === 0 || takesDismissals(node))
@@ -106,12 +106,12 @@ export class DismissalExchange implements ClusterDismissals {
     this.update()
   }
 
-  // ── for another node ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── requests from other nodes ──────────────────────────────────────────────────────────────────────────────────
 
   async listCallers(kinds: readonly string[]): Promise<ListedCaller[]> {
     return (await Promise.all(Array.from(this.gateways, gateway => gateway.listCallers(kinds)))).flat()
   }
-  /** Without `keys`, dismisses all callers of these kinds. */
+  /** Makes the callers with these `keys` authenticate again, or without `keys` all callers of these identity kinds. */
   dismissCallers(kinds: readonly string[], keys: readonly string[] | undefined): void {
     const named = keys && new Set(keys)
     for (const gateway of this.gateways)

@@ -83,7 +83,7 @@ export class ClusterNames extends Names {
     const direct = (): Promise<unknown> => this.#client.call({ operation: 'release', args, here: ignore })
     return stalls.unlessMainStalls(calls.ask(0, 'release', args), direct).then(ignore, ignore)
   }
-  /** Lists a name before its actor's old node forgets it, as this thread may be blocked before the actor runs here. */
+  /** Registers a moving actor's name before its old node forgets it, as this thread may block before the actor runs. */
   override arriving(name: string, address: Address): void {
     const { calls, platform } = this.#core
     keepNameAtHub(this.#core, name, address)

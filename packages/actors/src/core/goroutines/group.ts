@@ -34,7 +34,7 @@ export interface GroupOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The goroutines of a group, or a function that makes the one for each thread. */
+/** The argument of `goAll`: the goroutines to start, or a function that creates one for each thread. */
 export type GroupCalls = Iterable<unknown> | ((index: number, count: number) => unknown)
 
 /** The anchor never leaves its thread, so no other thread has to find its definition. */
@@ -92,7 +92,7 @@ class GoroutineGroup implements WaitNode {
   readonly #outcome = Promise.withResolvers<unknown[]>()
   /** The goroutines that have yet to start. Undefined once there are none, or the group has failed. */
   #calls: Iterator<unknown> | undefined
-  /** The members that have not ended, with the channels on which they can send. */
+  /** The running goroutines of this `goAll`, each with the channels on which it can send. */
   readonly #running = new Map<Task, GivenChannels>()
   #hasAnchorEnded = false
   /** Set once the members are asked to end: the group's error, unless one of them fails for another reason. */
@@ -132,7 +132,7 @@ class GoroutineGroup implements WaitNode {
     if (this.#failure === undefined) this.#promise.catch(() => {})
     this.#fail(error)
   }
-  /** A group that has failed already rejects with its own error. */
+  /** Cancels the `goAll`. If one of its goroutines has already failed, it rejects with that error instead. */
   cancel(reason: Error): void {
     if (this.#failure === undefined) this.abandon(reason)
   }
@@ -191,7 +191,7 @@ class GoroutineGroup implements WaitNode {
       },
     )
   }
-  /** The other members are stopped for this error, so the readers of their channels get it too. */
+  /** One failure stops all goroutines of a `goAll`, so the readers of the others' channels get the same error. */
   #onMemberFailed(member: Task, error: unknown): void {
     if (this.#failure !== undefined) return
     this.#fail(error)

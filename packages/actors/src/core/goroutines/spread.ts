@@ -8,16 +8,16 @@ import { SpareThread } from './spare-thread.ts'
 import { StagePlacement } from './stage-placement.ts'
 import type { GoroutineThread } from './thread.ts'
 
-/** For this long, a new goroutine counts as at work, although its thread may not show that yet. */
+/** For this long, placement counts a new goroutine as load, as its thread may not be reported as busy yet. */
 const STARTING_MS = 100
-/** The workers of a team must not share a thread only because their producer has just started on another. */
+/** The extra weight of a goroutine of the same definition, so that equal workers are spread over different threads. */
 const TWIN_WEIGHT = 2
 
-/** The running goroutines that were placed on one thread. */
+/** Counts the running goroutines that were placed on one thread. */
 class Placed {
   count = 0
   readonly countByProtocol = new Map<number, number>()
-  /** The latest starts, oldest first. */
+  /** The goroutines that have recently started on this thread, oldest first. */
   readonly starting = new Set<{ readonly at: number }>()
 
   /** Counts the goroutines that a new one of this definition would compete with, even if they do no work now. */
@@ -54,14 +54,14 @@ export class GoroutineSpread {
     return platform.chooseThread(undefined, thread => {
       const placed = (this.#placed[thread] ??= new Placed())
       const rivals = placed.rivalsOf(protocol, now)
-      // A thread may be busy for only a moment, so that weighs less than a rival.
+      // A thread may be busy for only a moment, so being busy counts as half a competing goroutine.
       const work = platform.threadStatus?.(thread) === 'busy' ? 0.5 : 0
       const tieBreak = placed.count + (thread === preferred ? 0 : 0.5)
       return rivals + work + (0.5 * tieBreak) / (tieBreak + 1)
     })
   }
 
-  /** True if the thread has goroutines that a new one of this definition may have to share it with. */
+  /** True if the thread is busy, or runs goroutines that would compete with a new one of this definition. */
   isContended(thread: number, protocol: number): boolean {
     const { platform } = this.#core
     const placed = this.#placed[thread]

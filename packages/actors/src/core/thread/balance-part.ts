@@ -5,7 +5,7 @@ import { sample } from '../balance/sampling.ts'
 import { byNode } from './call-schemas.ts'
 import type { Part } from './part.ts'
 export { startBalancing } from '../balance/rounds.ts'
-/** The loader compares this class with its own, to detect a second instance of this package. */
+/** Exported so that the loader can compare it with its own InvalidCall, and detect a second copy of this package. */
 export { InvalidCall } from '../errors.ts'
 
 export const balancePart = {

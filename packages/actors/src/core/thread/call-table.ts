@@ -15,7 +15,7 @@ import { storeCalls } from './calls/store-calls.ts'
 import { supervisionCalls } from './calls/supervision-calls.ts'
 import { threadCalls } from './calls/thread-calls.ts'
 
-/** Holds the number of a call that no admitted release makes. */
+/** A placeholder for a call that no supported release makes any more, so that the later calls keep their numbers. */
 const UNUSED = ''
 
 // oxfmt-ignore

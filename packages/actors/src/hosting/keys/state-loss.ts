@@ -10,13 +10,13 @@ import { emitShardLost, type LostShard } from '../../core/thread/calls/thread-ca
 import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
 
-/** Returns the caller's key or name. Undefined if it has neither, or if a store or a log keeps its leases. */
+/** Returns a lock server's key or registered name. Undefined if it has neither, or if its leases are stored durably. */
 function nameOf({ extra }: Cell): string | undefined {
   if (extra === undefined || extra.recorded !== undefined || extra.transactions !== undefined) return undefined
   return extra.as?.id ?? extra.name
 }
 
-/** Returns for how many ms the leases of the caller's predecessors can run. `longest` is its own longest lease. */
+/** Returns for how many ms the leases of a lock server's predecessors may last. `longest` is its own longest lease. */
 export function earlierLeases(ctx: Sends, longest: number): number | Promise<number> {
   const { core, cell } = receiver(ctx)
   const name = nameOf(cell!)
@@ -27,7 +27,7 @@ export function earlierLeases(ctx: Sends, longest: number): number | Promise<num
   const answer = core.noted(core.calls.ask(0, 'earlierLeases', args), 'the main thread')
   return answer.then(ms => Math.max(lostMs, ms as number))
 }
-/** Tells all nodes that the caller grants leases of up to `ms`, or that it has ended with leases that run for `ms`. */
+/** Tells all nodes that a lock server grants leases of up to `ms`, or has ended with leases that last for `ms`. */
 export function reportLeases(ctx: Sends, ms: number, hasEnded: boolean): void {
   const { core, cell } = receiver(ctx)
   const name = nameOf(cell!)
@@ -40,7 +40,7 @@ export function isPersistent(ref: AnyRef): boolean {
   return ref instanceof RoutedRef && ref.protocol.isPersistent
 }
 
-/** Gives the `started` hook of a child that the caller has just spawned on its own thread the reason `'shardLost'`. */
+/** Makes a newly spawned local child get the reason `'shardLost'` in its `started` hook. */
 export function markSpawnedAfterLoss(ctx: Sends, child: AnyRef): void {
   spawnedAfterLoss.add(receiver(ctx).core.directory.at((child as unknown as ActorRef).address)!)
 }

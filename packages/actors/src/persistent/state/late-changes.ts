@@ -12,13 +12,13 @@ import type { Activation } from '../activation.ts'
 import { FlatContents, freeze, mutableCopy } from './freeze.ts'
 
 const LATE = 'was changed outside a turn; await all work inside the handler, or let it call ctx.self.tell'
-/** The messages with which a change of a frozen object fails. */
+/** Matches the messages of the TypeError that is thrown when code changes a frozen object. */
 const FROZEN_OBJECT = /read ?only|not extensible|Cannot (?:delete|remove) /
 
 export class LateChanges {
   readonly #activation: Activation
   readonly #canFreezeState: boolean
-  /** The latest state that `freeze` has had, the parts of it that are not frozen, and their flattened contents. */
+  /** The last frozen state, the parts of it that cannot be frozen, and their contents for detecting changes. */
   #frozen: unknown = undefined
   #unfrozen: object[] = []
   #contents: FlatContents | undefined = undefined
@@ -39,7 +39,7 @@ export class LateChanges {
     if (this.#canFreezeState) freeze(cell.state, refs, (this.#unfrozen = []))
     this.#updateContents()
   }
-  /** Gives a turn that may write a mutable state. */
+  /** Replaces the frozen state by a mutable copy, for a turn that may write. */
   thaw(): void {
     const { cell, storedState, refs } = this.#activation
     this.check()
@@ -57,7 +57,7 @@ export class LateChanges {
     const { cell, transactions, storedState, refs } = this.#activation
     const { open, foreign } = transactions
     if (open === undefined) this.freeze()
-    // The code has sent something already. A change must fail that, too, which a throw could not.
+    // This code outside a turn has sent a message. Let it change a copy, so that the commit fails and drops that too.
     else if (open.isImplicit && this.#canFreezeState && cell.state === this.#frozen) this.thaw()
     if (foreign === undefined || cell.state === this.#frozen) return cell.state
     if (this.#lent !== undefined) return this.#lent.state
@@ -73,7 +73,7 @@ export class LateChanges {
     })
     return state
   }
-  /** Throws unless the running code belongs to a writing turn. */
+  /** Throws if the code that assigns `ctx.state` does not belong to a turn that may write. */
   checkAssignment(isReading: boolean): void {
     const { open, foreign } = this.#activation.transactions
     if (isReading) throw new TypeError('Cannot assign to ctx.state, which is read only')
@@ -86,7 +86,7 @@ export class LateChanges {
       throw this.#readonlyViolationError(handler, error)
   }
   /**
-   * Like `afterRead`, for a transaction over several actors, whose state is not frozen. `before` is its earlier text.
+   * Throws if a readonly call in a multi-actor transaction has changed the state. `before` is the state's earlier JSON.
    */
   afterJointRead(handler: string, before: string | undefined): void {
     if (this.#hasChangedFrom(before)) throw this.#readonlyViolationError(handler)
@@ -97,7 +97,7 @@ export class LateChanges {
     const isThawed = this.#canFreezeState && cell.state !== this.#frozen
     if (isThawed ? storedState.hasUnsavedChange() === true : this.#revertChanges()) throw this.#lateChangeError()
   }
-  /** Takes back a change that was made since the last turn, and logs it. */
+  /** Reverts and logs any change that code outside a turn has made to the state since the last turn. */
   check(): void {
     if (this.#activation.transactions.open?.turn === undefined && this.#revertChanges())
       this.#activation.data.log('error', `${this.#lateChangeError().message}. The change is rolled back`)
@@ -113,7 +113,7 @@ export class LateChanges {
     if (hasChanged) storedState.rollBack()
     return hasChanged
   }
-  /** False if the text changes by itself, as when `snapshot` reads the clock. */
+  /** True if the state's JSON differs from `before`. False if it always differs, as when `snapshot` uses the clock. */
   #hasChangedFrom(before: string | undefined): boolean {
     const text = this.#activation.storedState.currentText()
     return text !== before && text === this.#activation.storedState.currentText()

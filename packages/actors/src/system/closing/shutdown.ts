@@ -57,7 +57,7 @@ export class Shutdown {
   cluster: ClusterMember | undefined
   /** Set once the process ends for another reason than a call of the program. */
   cause: 'signal' | 'idle' | undefined
-  /** True if the shutdown has cut a job, a shield or a step. */
+  /** True if the shutdown has interrupted a job goroutine, a `ctx.shield` or a workflow step. */
   hasCutWork = false
   readonly #core: HostingThread
   readonly #process: ClosingProcess
@@ -215,7 +215,7 @@ export class Shutdown {
       messages,
       isPlainClose: this.cause === undefined && !this.#isLeave,
       isIdleExit: this.cause === 'idle',
-      // An idle process has no job, only services that wait.
+      // A process that exits because it is idle has no job goroutine to finish, only services that wait.
       finishesJobs: messages === 'handle' && this.cause !== 'idle' && !this.#core.closeStages.endsJobs,
       threads,
       hooksOn,
@@ -230,7 +230,7 @@ export class Shutdown {
 const messagesFor = (drain = true, deadline?: number): Ending['messages'] =>
   !drain ? 'drop' : deadline === 0 ? 'drop and log' : 'handle'
 
-/** Programs compute a deadline from the time that is left. They must still leave if it has passed. */
+/** Programs compute a leave's deadline from the time that is left, so a deadline that has passed must still work. */
 function timeToMove(call: string, deadline: number): number {
   const ms = typeof deadline === 'number' ? Math.max(0, deadline) : deadline
   checkTimeout(call, 'deadline', ms)

@@ -60,7 +60,7 @@ export interface ExitingProcess {
 
 /** Below the 30 s that Kubernetes, ECS and Heroku allow. */
 const DEFAULT_DEADLINE_MS = 25_000
-/** After this time, actors move although requests still run. `docker stop` kills a process after 10 s. */
+/** After a signal, actors move after this time even if HTTP requests still run. `docker stop` allows only 10 s. */
 const REQUESTS_ALONE_MS = 1_000
 const MAX_DEADLINE_MS = 2 ** 31 - 1
 const CLOSED_EARLY =
@@ -123,7 +123,7 @@ export class ExitSequence {
     if (setUp !== undefined)
       await this.#stage('waiting for the set-up', this.#times.requestsMs, () => this.#whileMember(() => setUp))
     const cancelMoves = this.#process.later(REQUESTS_ALONE_MS, () => {
-      // The leave moves what is left, and reports what fails.
+      // Start moving actors now, and ignore errors: the later leave moves the rest, and reports what fails.
       if (this.#system.hasOtherNodes()) shutdown.drain({ deadline: this.#times.movesMs }).catch(() => {})
     })
     await this.#stage(

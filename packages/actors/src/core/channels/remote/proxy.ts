@@ -50,7 +50,7 @@ export class Proxy extends TimerNode {
   #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
   #isReportDue = false
-  /** True if a try has missed a value on another node, and this thread has not waited for one since. */
+  /** True if `tryReceive` could not reach a value on another node, and this thread has not waited for one since. */
   #hasMissedValue = false
   #isWatchingRoom = false
   #hasAbandoned = false
@@ -210,21 +210,19 @@ export class Proxy extends TimerNode {
     this.#hasSentClose = false
   }
 
-  /** Takes a value for `tryReceive`, or returns NOTHING. Throws if the home may have one that this thread cannot reach. */
+  /** Takes a value for `tryReceive`, or returns NOTHING. Throws if the owning thread may have one out of reach. */
   poll(chan: Chan): HeldValue {
     this.slots.findGauge()?.notePollingPeer()
     if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takePreviewed(chan)
     if (this.readiness?.isReportedReady(CAN_RECEIVE) !== true) return NOTHING
-    // The home does not report that a value is gone, so only a new report proves that polling is in vain.
+    // The channel's owner does not report that a value has been taken, so forget its last report and await a new one.
     this.readiness.reset()
     this.#hasMissedValue = !this.#hasMissedValue
     if (!this.#hasMissedValue) throw unreachableError(chan.id, 'node')
     this.core.channels.warnOnce(this.key, BLIND_POLL)
     return NOTHING
   }
-  /**
-   * Tells the channel's home that `tryReceive` has used its preview. The running code can still take further values.
-   */
+  /** Tells the channel's owner that `tryReceive` has used the values in shared memory. More can be taken meanwhile. */
   reportTry(): void {
     if (this.#isReportDue) return
     this.#isReportDue = true

@@ -22,7 +22,7 @@ export const nameCalls = {
    */
   named: byAll(['ref', 'text'], (core, [ref, name]: [ActorRef, string]) => {
     const cell = cellOf(core, ref)
-    // A stopping actor has its name until its hook has ended.
+    // A stopping actor keeps its registered name until its `stopping` hook has ended.
     if (cell?.extra?.name !== undefined || isAlive(cell)) core.names.confirm(name, ref.address)
     else void core.names.release(name, ref.address)
   }),

@@ -59,7 +59,7 @@ export const supervisionCalls = {
    */
   orphaned: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
-    // The host of a `perNode` group looks for its revived actor by itself.
+    // A `perNode` host finds its revived actor by itself, so that actor survives even if the host's state is fresh.
     if (isAlive(cell) && (cell.extra?.revivedFresh !== true || isPerNode({ parent: cell.address })))
       (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
