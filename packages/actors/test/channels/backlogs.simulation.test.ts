@@ -33,7 +33,7 @@ describe('the work for a value does not grow with the backlog', () => {
     { capacity: 12_000, filler: 1, readers: [0, 2] },
     { capacity: 6_000, filler: 0, readers: [0] },
   ])(
-    'threads $readers read a full channel of $capacity from thread $filler without a copy',
+    'threads $readers read a full channel of capacity $capacity, filled by thread $filler, without copying its buffer',
     ({ capacity, filler, readers }) =>
       onRings(async cores => {
         const ends = everywhere<number>(cores, capacity)
@@ -48,7 +48,7 @@ describe('the work for a value does not grow with the backlog', () => {
       }),
   )
 
-  test('a backlog is copied into a new ring only once, however many values return to it', () =>
+  test("a channel's backlog is copied into shared memory only once, however many values are returned to it", () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 5_000)
       for (const n of upTo(5_000)) await sender!.send(n)
@@ -67,7 +67,7 @@ describe('the work for a value does not grow with the backlog', () => {
       expect(hasRing(home!)).toBe(true)
     }))
 
-  test('a backlog that has stayed at its home gets a ring again if another thread polls it', () =>
+  test("a channel's backlog in its owner's heap moves to shared memory again if another thread polls it", () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 5_000)
       for (const n of upTo(5_000)) await sender!.send(n)
@@ -128,17 +128,19 @@ describe('the work for a value does not grow with the backlog', () => {
       }))
   })
 
-  test.each([1, 2])('the values of a grown ring stay in order if thread %i is lost', lost =>
-    onRings(async cores => {
-      cores.sim.on('threadLost', () => {})
-      const ends = everywhere<number>(cores, 1e9)
-      for (const n of upTo(6_000)) await ends[1]!.send(n)
-      for (const n of upTo(1_100)) expect(await ends[2]!.receive()).toEqual({ value: n })
-      cores.sim.loseThread(lost)
-      await cores.sim.sleep(2_000)
-      ends[0]!.close()
-      expect(await Array.fromAsync(ends[0]!)).toEqual(upTo(6_000).slice(1_100))
-    }),
+  test.each([1, 2])(
+    "the values in a channel's enlarged shared-memory buffer stay in order if thread %i is lost",
+    lost =>
+      onRings(async cores => {
+        cores.sim.on('threadLost', () => {})
+        const ends = everywhere<number>(cores, 1e9)
+        for (const n of upTo(6_000)) await ends[1]!.send(n)
+        for (const n of upTo(1_100)) expect(await ends[2]!.receive()).toEqual({ value: n })
+        cores.sim.loseThread(lost)
+        await cores.sim.sleep(2_000)
+        ends[0]!.close()
+        expect(await Array.fromAsync(ends[0]!)).toEqual(upTo(6_000).slice(1_100))
+      }),
   )
 })
 

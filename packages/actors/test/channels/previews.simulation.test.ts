@@ -67,7 +67,7 @@ describe.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('wi
     }))
 })
 
-test('tries take the whole backlog of a channel with overflow in one loop', () =>
+test('a tryReceive loop takes the whole backlog of a channel that has an overflow policy', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<string>(cores, { capacity: 1_000, overflow: 'dropOldest' })
     const lines = upTo(1_200).map(String)
@@ -78,7 +78,7 @@ test('tries take the whole backlog of a channel with overflow in one loop', () =
     expect(home!.tryReceive()).toBeUndefined()
   }))
 
-test('a thread that polls all the time gets the values of a backlog that is too large to move', () =>
+test('a thread that keeps calling tryReceive gets all values of a backlog that is too large for shared memory', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<number>(cores, { capacity: 5_000, overflow: 'dropOldest' })
     for (const n of upTo(5_000)) home!.trySend(n)
@@ -91,7 +91,7 @@ test('a thread that polls all the time gets the values of a backlog that is too 
     expect(values.slice(0, 5)).toEqual(upTo(5))
   }))
 
-test('polling gets the values of several waiting selects, and does not throw', () =>
+test('a tryReceive loop gets the values that several waiting selects offer, and does not throw', () =>
   onRings(async cores => {
     const [home, other, poller] = endsOf<number>(cores, {})
     const sends = [select({ it: home!.sending(1) }), home!.send(2), select({ it: other!.sending(3) })]

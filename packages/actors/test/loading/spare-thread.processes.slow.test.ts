@@ -106,7 +106,7 @@ test.each([
   ['that only receive from one channel', 2, 'stage(500, chan.receiver), meet(gate, 1, 0, chan.receiver)'],
   ['that only send to one channel', 2, 'stage(500, chan.sender), meet(gate, 1, 0, chan.sender)'],
   ['of a pipeline, if there are more than two cores', 3, 'stage(900, chan), stage(900, chan, next), stage(0, next)'],
-])('the spare thread starts for goroutines %s', async (_, cores, calls) => {
+])('the extra worker thread that is reserved for goroutines starts for goroutines %s', async (_, cores, calls) => {
   const body = `const [chan, next] = times(2, () => system.channel())\nawait system.goAll([${calls}])`
   expect(await outputOf(cores, '', body)).toBe(`${cores}`)
 })

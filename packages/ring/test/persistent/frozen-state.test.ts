@@ -76,33 +76,36 @@ describe.for([plain, withSnapshot])('a $name state', kind => {
     ['ctx.state', 'another turn'],
     ['a variable', 'no turn'],
     ...(kind === plain ? [['a variable', 'another turn']] : []),
-  ])('stores no change that an ended turn makes through %s while %s is open, and reports it', ([path, open]) =>
-    simulate(1, async sim => {
-      let reports = 0
-      const report = (): void => void reports++
-      const group = await sim
-        .on('fault', () => {})
-        .on('log', report)
-        .spawn(sharded(persistent(kind)))
-      for (const [name, change] of Object.entries(CHANGES)) {
-        const ref = group.at(name)
-        reports = 0
-        code = ctx => {
-          const { state } = ctx
-          sim
-            .sleep(500)
-            .then(() => change(path === 'a variable' ? state : ctx.state))
-            .catch(report)
+  ])(
+    'does not store a change that a finished turn makes through %s while %s is running, and reports the change',
+    ([path, open]) =>
+      simulate(1, async sim => {
+        let reports = 0
+        const report = (): void => void reports++
+        const group = await sim
+          .on('fault', () => {})
+          .on('log', report)
+          .spawn(sharded(persistent(kind)))
+        for (const [name, change] of Object.entries(CHANGES)) {
+          const ref = group.at(name)
+          reports = 0
+          code = ctx => {
+            const { state } = ctx
+            sim
+              .sleep(500)
+              .then(() => change(path === 'a variable' ? state : ctx.state))
+              .catch(report)
+          }
+          await ref.ask.write()
+          if (open === 'no turn') await sim.sleep(1_000)
+          code = () => sim.sleep(1_000)
+          await ref.ask.write().catch(report)
+          expect([name, await ref.ask.all()]).toEqual([name, first()])
+          // Bytes, Dates and instances are not frozen, and these belong to a copy that nothing reads any more.
+          if (!['bytes', 'date', 'money'].includes(name) || open === 'no turn')
+            expect([name, reports]).toEqual([name, 1])
         }
-        await ref.ask.write()
-        if (open === 'no turn') await sim.sleep(1_000)
-        code = () => sim.sleep(1_000)
-        await ref.ask.write().catch(report)
-        expect([name, await ref.ask.all()]).toEqual([name, first()])
-        // Bytes, Dates and instances are not frozen, and these belong to a copy that nothing reads any more.
-        if (!['bytes', 'date', 'money'].includes(name) || open === 'no turn') expect([name, reports]).toEqual([name, 1])
-      }
-    }),
+      }),
   )
 })
 
