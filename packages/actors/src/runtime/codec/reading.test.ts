@@ -45,6 +45,18 @@ describe.each(Object.entries(ways))('by %s', (_, send) => {
     for (let sent = 1; sent <= 8; sent++) expect([Reflect.get(send(value) as object, key), reads]).toEqual([sent, sent])
   })
 
+  test.each([Object.prototype, null])('a dictionary keeps its keys, their order and its prototype %s', prototype => {
+    // There are more keys than the decoder's cache holds, in several scripts and lengths, and many start alike.
+    const stems = ['k', 'ключ', '鍵', '🔑', 'é', 'k'.repeat(28), 'toString']
+    const keys = [...stems, ...numbers(1_000).flatMap(n => stems.map(stem => stem + n))]
+    for (const some of [keys, keys.toReversed(), ['__proto__', ...keys]]) {
+      const entries = some.map((key, at) => [key, at])
+      const received = send(Object.setPrototypeOf(Object.fromEntries(entries), prototype)) as object
+      expect(Object.getPrototypeOf(received)).toBe(prototype)
+      expect(JSON.stringify(Object.entries(received))).toBe(JSON.stringify(entries))
+    }
+  })
+
   test('an item that is not enumerable does not shift the others', () => {
     const hidden = Object.defineProperty(Object.assign(numbers(20), { total: -1 }), 3, { enumerable: false })
     expect([...(send(hidden) as number[])]).toEqual(numbers(20))
