@@ -150,6 +150,24 @@ describe('a waiter that could have been served is not passed over', () => {
     }))
 })
 
+test.each([
+  { napMs: 2, isCrowded: false },
+  { napMs: 8, isCrowded: true },
+])('the receiver of a stream is woken every $napMs ms if all cores are busy: $isCrowded', ({ napMs, isCrowded }) =>
+  onRings(async cores => {
+    const [receiver, sender] = everywhere<number>(cores, 1_024)
+    chanOf(receiver!).core.platform.isCrowded = () => isCrowded
+    const arrivals = Array.fromAsync(receiver!, () => cores.sim.now())
+    await cores.sim.sleep(5)
+    await burst(cores, sender!, 300)
+    sender!.close()
+    const steady = (await arrivals).slice(100, 200)
+    const longestGap = Math.max(...steady.slice(1).map((time, at) => time - steady[at]!))
+    expect(longestGap).toBeGreaterThan(napMs / 3)
+    expect(longestGap).toBeLessThanOrEqual(napMs)
+  }),
+)
+
 test('the home leaves a receiver for the only sender when a second receiver joins', () =>
   onRings(async cores => {
     const [sender, first, second] = everywhere<number>(cores, 8)

@@ -165,6 +165,13 @@ test('it is crowded when more threads run or spin than there are cores', () => {
   expect(on.crowded()).toBe(false)
 })
 
+test('a thread that runs a timer while it is shown as asleep can count itself towards a crowd', () => {
+  const on = board(4, 2)
+  for (const thread of [0, 1, 2]) on.enter(thread)
+  on.setState(0, 0, RUNNING, ASLEEP)
+  expect([on.crowded(), on.crowded(0), on.crowded(1)]).toEqual([false, true, false])
+})
+
 test('a single core is always crowded', () => {
   const on = board(2, 1)
   on.enter(0)

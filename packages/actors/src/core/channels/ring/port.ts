@@ -30,6 +30,8 @@ import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './s
  * woken for a share of the buffer or when its partner pauses, and otherwise by its own timer after this long.
  */
 const NAP_MS = 2
+/** A nap lasts this long while all other cores are busy, because each wake-up then takes a core from a thread at work. */
+const CROWDED_NAP_MS = 8
 /** That share, by side. Senders are woken earlier, so that they refill the buffer before its receivers run out. */
 const SHARE_TO_WAKE = [0.75, 0.5] as const
 const MIN_CAPACITY_FOR_NAPS = 16
@@ -345,8 +347,10 @@ export class Port implements Way<Wait> {
   #park(queue: PortQueue): void {
     const naps = queue.naps && queue.selects === 0
     this.#seats.park(queue.side, naps)
+    if (!naps) return
+    const { platform } = this.#core
     // A timer is due up to a millisecond late.
-    if (naps) this.#checkBy(this.#core.platform.now() + NAP_MS - 1)
+    this.#checkBy(platform.now() + (platform.isCrowded?.() === true ? CROWDED_NAP_MS : NAP_MS) - 1)
   }
   onRemoved(queue: PortQueue, waiter: Waiter): void {
     if (queue.side === RECEIVERS && waiter !== this.#taking) this.#seats.addTakers(-1)
