@@ -35,6 +35,7 @@ export const pool: Subject = {
     work('pool-130us', [...VARIANTS, ...PEERS], within(0.9, 'one thread'), within(1, 'piscina')),
     work('pool-1300us', PEERS, within(0.9, 'one thread')),
     work('pool-uneven', ['one thread', 'piscina'], within(0.9, 'one thread')),
+    work('pool-words', ['one thread']),
   ],
   prepare,
 }
