@@ -4,7 +4,7 @@
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { WaitOptions } from '../core/channels/wait-options.ts'
-import { ProgressListener } from '../core/offload/attachments.ts'
+import { ProgressListener } from '../core/offload/progress-listener.ts'
 import { defineOffload, type Work } from '../core/offload/offload.ts'
 import type { Moved } from './transfer.ts'
 

@@ -1,7 +1,8 @@
 // The numbers of asks: found as long as they wait, never mistaken for another's.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Ask, PendingAsks, Chain } from './ask.ts'
+import { type Ask, PendingAsks } from './ask.ts'
+import { Chain } from './chain.ts'
 import { Address } from './address.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 

@@ -8,7 +8,7 @@ import { ONCE } from '../behaviors/built-in.ts'
 import { fromRefusal, toRefusal } from '../values/declared-refusals.ts'
 import { inMessage } from './display-names.ts'
 import type { Address } from './address.ts'
-import type { Chain } from './ask.ts'
+import type { Chain } from './chain.ts'
 import { MAILBOX_FULL, type Undelivered } from './dead-letters.ts'
 import { assertNever } from '../platform.ts'
 import {

@@ -4,7 +4,8 @@
 // - The platform's async context holds a RunningCode or nothing, and only this file reads it.
 // - A plain handler runs without a record, because setting one costs many times as much as a short turn.
 import type { Platform, ReplayedValues } from '../platform.ts'
-import type { Asker, Chain } from './ask.ts'
+import type { Asker } from './ask.ts'
+import type { Chain } from './chain.ts'
 import type { RevocableTurn } from './revocable-turn.ts'
 
 interface RunningCode {

@@ -9,7 +9,8 @@
 import { allDefined, allSources, definitionCount, type NamedSource, source, type Source } from './definition.ts'
 import { BehaviorUnavailable, InvalidCall } from '../errors.ts'
 import { withoutQuery } from './evaluations.ts'
-import { parseProtocol, type Protocol, protocolText } from './protocol.ts'
+import type { Protocol } from './protocol.ts'
+import { parseProtocol, protocolText } from './protocol-text.ts'
 import type { BehaviorThread } from './thread.ts'
 import { isInternalAt } from './traits.ts'
 

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest'
 import type { ActorRef } from '../actors/ref.ts'
 import { type BehaviorValue, source } from './definition.ts'
 import type { BehaviorThread } from './thread.ts'
-import { LoadedBehavior, Protocol, protocolText } from './protocol.ts'
+import { LoadedBehavior, Protocol } from './protocol.ts'
+import { protocolText } from './protocol-text.ts'
 
 function open() {
   const names: string[] = []

@@ -7,7 +7,8 @@
 // - The ask of a stopped goroutine or actor fails with AskCycle. Any other gets a warning: a long poll on `task.done` ends by
 //   itself, and must not fail the work that it observes.
 import { Address } from '../actors/address.ts'
-import type { Asker, Chain } from '../actors/ask.ts'
+import type { Asker } from '../actors/ask.ts'
+import type { Chain } from '../actors/chain.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { ActorStopped, AskCycle } from '../errors.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'

@@ -3,7 +3,8 @@
 // Invariant: a RemoteAsk is answered once. Because actors move, it may end up on the thread that asked.
 import { inMessage } from '../actors/display-names.ts'
 import type { Address } from '../actors/address.ts'
-import { type Asker, type Chain, NESTED_DEADLINE_ADVICE } from '../actors/ask.ts'
+import { type Asker, NESTED_DEADLINE_ADVICE } from '../actors/ask.ts'
+import type { Chain } from '../actors/chain.ts'
 import { NodeLost, type NotSendable, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
 import { FORWARDED } from '../frames/move-frame.ts'

@@ -1,5 +1,5 @@
 // The sizes of the optional sections between a frame's header and its arguments (core/frames/frame.ts).
-import type { Chain } from '../actors/ask.ts'
+import type { Chain } from '../actors/chain.ts'
 import * as frame from '../frames/frame.ts'
 
 /** Returns the number of words in the optional sections between a frame's header and its arguments. */

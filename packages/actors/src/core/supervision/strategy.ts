@@ -12,7 +12,7 @@
 import { isCut } from '../errors.ts'
 import { assertNever } from '../platform.ts'
 import { isCausedByOverload } from '../turns/overload/shedder.ts'
-import type { OnFault, Supervision } from '../behaviors/definition.ts'
+import { isDefaultPolicy, type OnFault, type Supervision } from '../behaviors/definition.ts'
 import { isCausedByCancellation } from '../turns/cancellation/cancellable-ask.ts'
 import { backoffMs } from '../../client/backoff.ts'
 
@@ -35,10 +35,6 @@ export const windowMs = ({ within = DEFAULT_WINDOW_MS }: Supervision): number =>
 /** Returns the delay of a restart that follows so many `earlier` ones. */
 export const restartDelayMs = ({ backoff = DEFAULT_BACKOFF }: Supervision, earlier: number): number =>
   backoffMs(backoff.first, earlier, backoff.longest)
-
-/** True if a behavior sets no supervision option. Setting only a restart limit counts as asking for restarts. */
-export const isDefaultPolicy = ({ onFault, max, within, backoff }: Supervision): boolean =>
-  (onFault ?? max ?? within ?? backoff) === undefined
 
 /**
  * Decides how to handle a fault, and returns the updated restart times. `resumable` is false if there is no state to

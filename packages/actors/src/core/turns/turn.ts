@@ -5,7 +5,8 @@
 //   allocates a new spare.
 // - An open turn is stored in its cell (`turn`, or `concurrentTurns`), and is a timer for its own time limit.
 // - Once a turn has `ended`, nothing that its handler does has any effect.
-import { type Asker, Chain, type From } from '../actors/ask.ts'
+import type { Asker, From } from '../actors/ask.ts'
+import { Chain } from '../actors/chain.ts'
 import { Address } from '../actors/address.ts'
 import type { NestedAsk } from './work/background.ts'
 import type { CancellableAsk } from './cancellation/cancellable-ask.ts'

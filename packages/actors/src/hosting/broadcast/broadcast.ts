@@ -17,7 +17,7 @@ import { supports } from '../../core/peers/release.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import { hasImportedBehavior, nodeProxy, OWN_NODE_KEY } from '../per-node/node-proxy.ts'
 import type { HostingThread } from '../thread.ts'
-import { EACH_KEY, BROADCAST_TO_SHARDS, oneKeyPerShard } from './fan-out.ts'
+import { EACH_KEY, BROADCAST_TO_SHARDS, oneKeyPerShard } from './shard-keys.ts'
 import { broadcastToPool } from './pool-broadcast.ts'
 import { type MemberReply, ReplyStream, stopCollector } from './reply-stream.ts'
 

@@ -6,14 +6,14 @@
 import type { Context as PublicContext, Later } from '../../api/behavior.ts'
 import type { AnyRef } from '../../api/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
-import { Ask, type Asker, type Chain } from '../../core/actors/ask.ts'
+import { Ask, type Asker } from '../../core/actors/ask.ts'
+import type { Chain } from '../../core/actors/chain.ts'
 import { ROUTE } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { handlerIn } from '../../core/behaviors/built-in.ts'
 import type { Context } from '../../core/context/context.ts'
 import type { TroupeError } from '../../core/errors.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../../core/frames/message.ts'
-import { slotOf } from '../../core/groups/key-slot.ts'
 import { receiver } from '../host.ts'
 import { spawnRoot } from '../recording/recorded.ts'
 import { threadScope } from '../thread-scope.ts'
@@ -26,23 +26,6 @@ import {
   isBatchFull,
   type KeyOutcome,
 } from './collector.ts'
-
-/** Marks a `FLUSH` request as a broadcast to a shard's keys. The call follows. 0.8.0 answers undefined. */
-export const EACH_KEY = 'each key'
-/** Marks a broadcast for a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
-export const BROADCAST_TO_SHARDS = 'each shard'
-
-/** For each number of shards: a list with one key of each shard. */
-const sampleKeysByShardCount = new Map<number, readonly string[]>()
-
-/** Returns one sample key for each of `count` shards, so a broadcast takes the same route as ordinary messages. */
-export function oneKeyPerShard(count: number): readonly string[] {
-  if (sampleKeysByShardCount.has(count)) return sampleKeysByShardCount.get(count)!
-  const keys = new Map<number, string>()
-  for (let n = 0; keys.size < count; n++) keys.set(slotOf(String(n), count), String(n))
-  const bySlot = Array.from({ length: count }, (_, slot) => keys.get(slot)!)
-  return sampleKeysByShardCount.set(count, bySlot).get(count)!
-}
 
 /**
  * In a router's `route`: sends `call`, a method and its arguments, to these keys. It goes straight to a key for which

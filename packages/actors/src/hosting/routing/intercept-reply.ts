@@ -8,7 +8,8 @@
 // - The interceptor gets at most one reply. Failures go to the caller directly.
 // - The local ask is made only for a deferred reply. It ends at the caller's deadline, and outlives the actor.
 import type { Address } from '../../core/actors/address.ts'
-import { Ask, type Asker, type Chain } from '../../core/actors/ask.ts'
+import { Ask, type Asker } from '../../core/actors/ask.ts'
+import type { Chain } from '../../core/actors/chain.ts'
 import type { Context } from '../../core/context/context.ts'
 import type { TroupeError } from '../../core/errors.ts'
 import { receiver, type Sends } from '../host.ts'

@@ -6,7 +6,8 @@
 // - After it, the actor learns that the commit is stored, or it claims its key again. That claim either reads the whole
 //   transaction, or makes the store refuse all of it.
 import type { Address } from '../../core/actors/address.ts'
-import type { Asker, Chain } from '../../core/actors/ask.ts'
+import type { Asker } from '../../core/actors/ask.ts'
+import type { Chain } from '../../core/actors/chain.ts'
 import { type CallKey, readCall } from '../../core/actors/call.ts'
 import { JOIN } from '../../core/behaviors/built-in.ts'
 import { persistence } from '../../core/behaviors/definition.ts'

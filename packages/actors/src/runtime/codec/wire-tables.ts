@@ -11,7 +11,7 @@
 //   hit a full table.
 import { HUB, MAX_REMOTE_THREADS, type ThreadIds } from '../../core/peers/thread-ids.ts'
 import { FIRST_REMOTE_THREAD, type Symbols } from '../../core/platform.ts'
-import { parseProtocol } from '../../core/behaviors/protocol.ts'
+import { parseProtocol } from '../../core/behaviors/protocol-text.ts'
 import { BadFrame } from './wire-bytes.ts'
 import type { WireAdmission } from './wire-scan.ts'
 import { eachThread } from '../../core/frames/threads-in.ts'

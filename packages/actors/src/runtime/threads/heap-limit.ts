@@ -5,7 +5,6 @@
 //
 // Invariant: the two limits add up to what V8 reports. A setting that does not fit that sum counts for nothing.
 import { totalmem } from 'node:os'
-import { getHeapStatistics } from 'node:v8'
 import { resourceLimits } from 'node:worker_threads'
 import { nodeFlag } from '../modules/node-flags.ts'
 
@@ -27,8 +26,12 @@ export function memoryLimitMb(): number {
   return Math.min(process.constrainedMemory() || Infinity, totalmem()) / MIB
 }
 
-export function readHeapLimit(): HeapLimit {
-  const totalMb = getHeapStatistics().heap_size_limit / MIB
+let known: HeapLimit | undefined
+export const heapLimit = (): HeapLimit => (known ??= readHeapLimit())
+
+function readHeapLimit(): HeapLimit {
+  // `node:v8` is not imported, because the threads of `run` load this file too, and never need the limit.
+  const totalMb = process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit / MIB
   const split = (oldMb: number, isSetByFlag = false): HeapLimit => ({ oldMb, youngMb: totalMb - oldMb, isSetByFlag })
   const fits = (oldMb: number): boolean => Number.isInteger(Math.log2((totalMb - oldMb) / SEMI_SPACES))
   const { maxOldGenerationSizeMb: workerOldMb = NaN, maxYoungGenerationSizeMb: workerYoungMb } = resourceLimits

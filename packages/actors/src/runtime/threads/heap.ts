@@ -5,17 +5,15 @@ import { getHeapSpaceStatistics } from 'node:v8'
 import { HEAP_MARKS, PAUSE_FACTOR } from '../../core/heap-marks.ts'
 import type { HeapGauge } from '../../core/platform.ts'
 import { collectGarbage } from '../lanes/collect-garbage.ts'
-import { type HeapLimit, memoryLimitMb, MIB, readHeapLimit, SEMI_SPACES } from './heap-limit.ts'
+import { type HeapLimit, heapLimit, memoryLimitMb, MIB, SEMI_SPACES } from './heap-limit.ts'
 
 const YOUNG = new Set(['new_space', 'new_large_object_space'])
 /** What a process needs beside a heap. V8's smallest default heap is as large as a small container. */
 const PROCESS_MB = 128
 
-export const heapLimit: HeapLimit = readHeapLimit()
-
 /** Returns the use and the limit of the old generation in bytes. Takes a few µs. */
 export function heapUse(): { used: number; limit: number } {
-  return { used: sumSpaces(1).old, limit: heapLimit.oldMb * MIB }
+  return { used: sumSpaces(1).old, limit: heapLimit().oldMb * MIB }
 }
 
 let nextCollectionAt = 0
@@ -57,7 +55,7 @@ function usableBytes({ oldMb, youngMb }: HeapLimit): number {
 }
 
 const gauge: HeapGauge = {
-  bytes: usableBytes(heapLimit),
+  bytes: usableBytes(heapLimit()),
   use() {
     const { old, young, pages } = sumSpaces(gauge.bytes)
     // V8's limit applies to whole pages. Objects of some 100 KiB leave a quarter of each empty.

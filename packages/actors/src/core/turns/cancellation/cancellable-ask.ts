@@ -6,7 +6,8 @@
 // - If it is cancelled in its turn, that turn's signal and the waits of its scope are aborted, and nothing else.
 // - Code that may be background work is aborted only if it has taken the signal itself.
 import type { Address } from '../../actors/address.ts'
-import { type Asker, type Chain, hasInheritedDeadline } from '../../actors/ask.ts'
+import type { Asker } from '../../actors/ask.ts'
+import { type Chain, expiredWithCaller } from '../../actors/chain.ts'
 import type { AskCancelResult } from '../../actors/thread.ts'
 import { inMessage } from '../../actors/display-names.ts'
 import { Aborted, ActorStopped, Expired, hasCause, isCut, type TroupeError } from '../../errors.ts'
@@ -45,7 +46,7 @@ export function isCausedByCancellation(error: unknown): boolean {
   return hasCause(error, cause => {
     if (cause instanceof AggregateError) return cause.errors.some(isCausedByCancellation)
     if (cause instanceof Aborted) return cause.message.endsWith(CALLER_ABORTED)
-    if (cause instanceof Expired) return cause.message.endsWith(CALLER_EXPIRED) || hasInheritedDeadline(cause)
+    if (cause instanceof Expired) return cause.message.endsWith(CALLER_EXPIRED) || expiredWithCaller.has(cause)
     return cause instanceof ActorStopped && cause.method === 'body' && !isCut(cause)
   })
 }

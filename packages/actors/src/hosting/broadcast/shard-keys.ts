@@ -1,0 +1,19 @@
+// How a broadcast reaches each shard of a group, whose router then passes it on to its keys (fan-out.ts).
+import { slotOf } from '../../core/groups/key-slot.ts'
+
+/** Marks a `FLUSH` request as a broadcast to a shard's keys. The call follows. 0.8.0 answers undefined. */
+export const EACH_KEY = 'each key'
+/** Marks a broadcast for a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
+export const BROADCAST_TO_SHARDS = 'each shard'
+
+/** For each number of shards: a list with one key of each shard. */
+const sampleKeysByShardCount = new Map<number, readonly string[]>()
+
+/** Returns one sample key for each of `count` shards, so a broadcast takes the same route as ordinary messages. */
+export function oneKeyPerShard(count: number): readonly string[] {
+  if (sampleKeysByShardCount.has(count)) return sampleKeysByShardCount.get(count)!
+  const keys = new Map<number, string>()
+  for (let n = 0; keys.size < count; n++) keys.set(slotOf(String(n), count), String(n))
+  const bySlot = Array.from({ length: count }, (_, slot) => keys.get(slot)!)
+  return sampleKeysByShardCount.set(count, bySlot).get(count)!
+}
