@@ -495,6 +495,9 @@ export class Close {
 
   async #send(thread: number, request: CloseRequest): Promise<unknown> {
     const core = this.#core
-    return await (thread === core.platform.thread ? core.closeStages.run(request) : core.calls.close(thread, request))
+    if (thread === core.platform.thread) return await core.closeStages.run(request)
+    const answer = core.calls.close(thread, request)
+    core.platform.flush?.() // The other thread works on the request while this one goes on to the next.
+    return await answer
   }
 }

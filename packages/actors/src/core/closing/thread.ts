@@ -4,6 +4,10 @@ import type { CloseRequest, CloseStages } from './close-stages.ts'
 
 export interface ClosingThread extends SupervisionThread {
   readonly core: ClosingThread
+  readonly platform: SupervisionThread['platform'] & {
+    /** Makes this thread's buffered frames visible to other threads now, not at the end of its time slice. */
+    flush?(): void
+  }
   readonly closeStages: CloseStages
   readonly inbound: SupervisionThread['inbound'] & { readonly arrivals: number }
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
