@@ -83,8 +83,8 @@ describe('the code of a plain start', () => {
     expect(matching('system', CORE)).not.toEqual([])
     expect([...matching('import', CORE), ...matching('worker', CORE)]).toEqual([])
     expect(matching('import', /msgpackr/)).toEqual([])
-    expect(kB('import')).toBeLessThan(410)
-    expect(kB('worker')).toBeLessThan(665)
+    expect(kB('import')).toBeLessThan(370)
+    expect(kB('worker')).toBeLessThan(650)
   })
 
   test('no thread loads the code for other nodes, rollouts or inspectors', async () => {
