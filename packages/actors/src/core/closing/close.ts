@@ -41,7 +41,7 @@ export interface Ending {
   readonly messages: 'handle' | 'drop and log' | 'drop'
   /** True if supervised goroutines may finish their current jobs before any actor stops. */
   readonly finishesJobs: boolean
-  /** True for a `close()` without a signal or a leave. Scripts and tests end so, and must not wait long in vain. */
+  /** True for a `close()` that no signal or leave caused. Scripts and tests end this way, so its waits are short. */
   readonly isPlainClose: boolean
   /** True if the system closes by itself, as the program is done. */
   readonly isIdleExit: boolean
@@ -66,12 +66,12 @@ const REPLY_MARGIN_MS = 200
 const PROGRESS_INTERVAL_MS = 100
 /** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
-/** The close follows a message from before it through at most this many routers. Then it counts as a new message. */
+/** A shutdown waits for a message through at most this many routers. After that it counts as a new message. */
 const MAX_HOPS = 4
-/** Messages that move, or pass to a key's next actor, are followed until this many rounds have not made them fewer. */
+/** A shutdown stops waiting for forwarded messages after this many rounds in which their number has not fallen. */
 const MAX_VAIN_ROUNDS = 4
 const MAX_SETTLE_PAUSE_MS = 8
-/** How long a plain close waits for a service goroutine that has never read `ctx.signal`. */
+/** How long `system.close()` waits for a service goroutine that has never read `ctx.signal`. */
 const SIGNALLESS_SERVICE_MS = 1_000
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
@@ -86,7 +86,7 @@ export async function stopActors(core: ClosingThread, ending: Ending): Promise<C
   const close = new Close(core, ending)
   const hadHooks = close.hasHooks
   const steps = ending.finishesJobs ? new Close(core, ending).finishSteps() : undefined
-  // After a leave no actor has a message, and no frame passes any more.
+  // A node that has left its cluster gets no more messages, so it has no work to finish.
   await Promise.all([steps, core.phase.isRetired || close.finishWork(steps)])
   if (!ending.finishesJobs && (hadHooks || close.hasHooks)) await close.finishSteps()
   await close.finishShields()
@@ -119,7 +119,7 @@ function describeCutOff(actors: readonly CutOff[], unnamed: number, unhandled: n
   return `close: ${count === 1 ? '1 actor was' : `${count} actors were`} cut off: ${names.join(', ')}; ${advice}`
 }
 
-/** When a step of the stage `messages` gives up, and after which silence it no longer waits for a thread. */
+/** When a shutdown stops waiting for queued messages, and after how long a silence it gives up on a thread. */
 interface MessageLimits {
   readonly isLate: () => boolean
   readonly blockedMs: number
@@ -140,11 +140,11 @@ export class Close {
    * thread was blocked is not included.
    */
   #stalledMs = 0
-  /** True if `finishWork` has given up, so that messages may still pass between threads. */
+  /** True if the shutdown has stopped waiting for messages, so that some may still pass between threads. */
   #isUnsettled = false
-  /** True if `finishWork` has found no message, turn, goroutine or hook on any thread. */
+  /** True if the shutdown has found no message, turn, goroutine or hook on any thread. */
   wasIdle = false
-  /** For each thread that has finished the last stage of the close: the work that is left there. */
+  /** The reply of each thread that has finished the last stage of the shutdown. */
   readonly #finished = new Map<number, Finished>()
 
   constructor(core: ClosingThread, ending: Ending) {
@@ -171,14 +171,14 @@ export class Close {
     const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
     const until = platform.now() + messagesMs
     const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
-    // Services end first, so that a handler's send restarts them. Only then do they read their channels to the end.
+    // Services end first, so that a handler's send restarts them. A restarted service reads its channel to the end.
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
     if (this.#seemsIdle && (this.wasIdle = await this.#confirmIdle())) return
     const hasStalled = await this.#handleEarlierMessages({ isLate, blockedMs })
     const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
-    // A tell from before the close gets as much time as a job. Its last seconds overlap those for follow-up messages.
+    // A running tell gets as long to finish as a job goroutine, less the time reserved for follow-up messages.
     const tells = { isLate: () => platform.now() >= jobs.until - FOLLOW_UP_MESSAGES_WAIT_MS, blockedMs }
     const waitForRunningTells =
       hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
@@ -194,7 +194,7 @@ export class Close {
       this.#warnOfBlockedThread(thread)
     this.#stalledMs = Math.max(0, ...this.#silentMs.values())
   }
-  /** True if this thread is idle. A node never counts as idle, as other nodes may send more. */
+  /** True if this thread is idle. In a cluster it never is, as other nodes may send more messages. */
   get #seemsIdle(): boolean {
     const { platform, closeStages } = this.#core
     return platform.node === undefined && !this.hasHooks && closeStages.accepted.idleMark !== undefined
@@ -213,10 +213,7 @@ export class Close {
     if (first.includes(undefined) || (await look([])).some((mark, at) => mark !== first[at])) return false
     return this.#ending.threads().every(thread => threads.includes(thread))
   }
-  /**
-   * Handles the messages from before the close. Resolves with true if it has given up. Each step follows a flush of the
-   * threads.
-   */
+  /** Waits until the messages sent before the shutdown are handled. Resolves with true if it has given up. */
   async #handleEarlierMessages(limits: MessageLimits): Promise<boolean> {
     for (let rounds = 0, fewest = Infinity; rounds < MAX_VAIN_ROUNDS; rounds++) {
       for (let hops = 0, before = NaN, turns = 0; hops < MAX_HOPS && turns !== before; hops++) {
@@ -229,9 +226,7 @@ export class Close {
     }
     return limits.isLate()
   }
-  /**
-   * Handles follow-up messages. As one may reach an actor that was idle, it ends only after a step without any turn.
-   */
+  /** Waits for the messages that earlier messages have caused, until a whole round passes without a new turn. */
   async #handleCausedMessages(limits: MessageLimits): Promise<void> {
     for (let steps = 0, before = NaN; !limits.isLate(); steps++) {
       const turns = await this.#messageStep(this.#ending.isIdleExit ? 'settleForExit' : 'settle', limits)
@@ -240,19 +235,19 @@ export class Close {
       if (steps > 1) await this.#core.sleep(Math.min(steps / 4, MAX_SETTLE_PAUSE_MS))
     }
   }
-  /** Runs one step of the stage `messages` on all threads. Resolves with the sum of their results. */
+  /** Runs one step of draining the mailboxes on all threads. Resolves with the sum of their results. */
   async #messageStep(step: MessageStep, limits: MessageLimits): Promise<number> {
-    // A spawn or a move may have started a thread on demand.
+    // Include the threads that a spawn or a move has started on demand since the shutdown began.
     this.threads.push(...this.#ending.threads().filter(thread => !this.threads.includes(thread)))
     const threads = this.threads.filter(thread => !this.#areSilent([thread], limits.blockedMs))
     if (threads.length > 1) {
-      // A blocked thread holds up the flush of every other.
+      // One blocked thread stalls the flush of all others, so stop waiting as soon as any thread is silent.
       const isOver: GivesUp = () => limits.isLate() || threads.some(one => this.#areSilent([one], limits.blockedMs))
       await this.#ask(threads, { stage: 'flush', threads }, isOver)
     }
     return [...(await this.#step({ stage: 'messages', step }, limits)).values()].reduce((sum, one) => sum + one, 0)
   }
-  /** A blocked thread gets the request too, but is not awaited. It may yet report which messages it has left. */
+  /** Sends a shutdown request to all threads, without waiting for blocked ones. Those may yet report their messages. */
   #step(request: CloseRequest, { isLate, blockedMs }: MessageLimits): Promise<Map<number, number>> {
     const blocked = this.threads.filter(thread => this.#areSilent([thread], blockedMs))
     for (const thread of blocked) this.#send(thread, request).catch(() => {})
@@ -264,7 +259,7 @@ export class Close {
     if (!this.#core.peers.hasLost(thread))
       this.#core.emit('log', { actor: 'shutdown', level: 'warn', text, data: undefined })
   }
-  /** Logs what the actors have dropped, and records those that have left earlier messages. Resolves with their number. */
+  /** Logs what the shutdown has dropped, and records the actors with unhandled messages. Resolves with their number. */
   async reportDropped(): Promise<number> {
     if (this.#ending.messages === 'drop') return 0
     const threads = this.#responsive.filter(thread => !this.wasIdle || this.#finished.get(thread)?.hasDropped !== false)

@@ -28,7 +28,7 @@ interface GoroutineWait {
   readonly goroutines: () => Iterable<Address>
   /** The turn that has last been given the promise. */
   turn: Chain | undefined
-  /** True once an ask of the actor that is being stopped has failed because of this wait. */
+  /** True once this wait has caused a deadlock, and an ask of the actor being stopped was failed to break it. */
   isCycle?: boolean
 }
 

@@ -38,9 +38,7 @@ const MIN_CAPACITY_FOR_NAPS = 16
 const MAX_UNCHECKED_OPERATIONS = 32
 /** After a poll for an answer has failed, the next ones are skipped. Their number doubles with each failure, up to this. */
 const MAX_SKIPPED_POLLS = 1024
-/**
- * A waiting operation is passed to the channel's home once its slow thread has cost it its turn for this long in all.
- */
+/** A waiter whose slow thread has made it miss its turn for this long in total is handed to the channel's owner. */
 const MAX_LATE_MS = 50
 /** The delay before a select that another channel has claimed is tried again. */
 const CLAIM_RETRY_MS = 1
@@ -129,7 +127,7 @@ export class Port implements Way<Wait> {
     this.#afterPush(outcome)
     return unsent
   }
-  /** A `trySend` does not wait for earlier waiters. */
+  /** Sends a value if the ring has room. A `trySend` may overtake senders that are already waiting. */
   offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean {
     const core = this.#core
     const reserved = this.#reserved(this.#senders, call === 'trySend')
@@ -269,7 +267,8 @@ export class Port implements Way<Wait> {
     return this.#reservedForEarlierWaiters(side, undefined)
   }
   /**
-   * Counts the slots kept for earlier waiters. Overdue threads never keep all, or they would block the other senders.
+   * Counts the ring's slots reserved for earlier waiters. Unresponsive threads never get all, or they would block
+   * others.
    */
   #reservedForEarlierWaiters(side: Side, arrival: number | undefined): number {
     const reserved = this.#seats.reservedForSeniors(side, arrival, this.#core.platform.now())
@@ -300,7 +299,7 @@ export class Port implements Way<Wait> {
 
   // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Queues a wait of this thread. It may have to follow earlier ones to the home instead. */
+  /** Queues a send or receive that must wait. If earlier ones have gone to the channel's owner, it follows them too. */
   enter(wait: Wait): void {
     const queue = wait.sends ? this.#senders : this.#receivers
     if (!queue.hasTried) this.#noteTry(queue)
