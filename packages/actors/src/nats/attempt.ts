@@ -14,7 +14,7 @@ import { isPromise } from '../core/turns/turn.ts'
 import { toRefusal } from '../core/values/declared-refusals.ts'
 import type { Sends } from '../hosting/host.ts'
 import { unseal } from '../hosting/recording/recorded.ts'
-import { isOwnAnswer } from '../persistent/errors.ts'
+import { isHandlersOwnRefusal } from '../persistent/errors.ts'
 import type { EventFailureWire } from './feeder.ts'
 
 export class EventHandlingAttempt {
@@ -53,7 +53,7 @@ export class EventHandlingAttempt {
       const advice = `To have events retried, make '${this.#handler}' idempotent, and declare it so`
       return { error: `${messageOf(error)}; the state cannot be restored: ${messageOf(why)}. ${advice}`, isFinal: true }
     }
-    const isFinal = !this.#isEventDecoded || this.#ctx.synchronous || isOwnAnswer(toRefusal(error))
+    const isFinal = !this.#isEventDecoded || this.#ctx.synchronous || isHandlersOwnRefusal(toRefusal(error))
     return { error: messageOf(error), isFinal }
   }
 

@@ -96,7 +96,7 @@ export class Transactions {
     if (this.open !== transaction) return
     try {
       if (transaction.failure !== undefined) throw transaction.failure
-      if (transaction.isImplicit) activation.lateChanges?.beforeImplicitCommit()
+      if (transaction.isImplicit) activation.lateChanges?.checkUnchangedBeforeImplicitCommit()
       else if (turn === undefined) activation.lateChanges?.check()
       if (changes.chars > MAX_TRANSACTION_CHARS)
         throw new NotStorable(

@@ -11,19 +11,20 @@ import { decode } from '../../store/values.ts'
 import type { Activation } from '../activation.ts'
 import { FlatContents, freeze, mutableCopy } from './freeze.ts'
 
-const LATE = 'was changed outside a turn; await all work inside the handler, or let it call ctx.self.tell'
+const CHANGED_OUTSIDE_TURN_MESSAGE =
+  'was changed outside a turn; await all work inside the handler, or let it call ctx.self.tell'
 /** Matches the messages of the TypeError that is thrown when code changes a frozen object. */
-const FROZEN_OBJECT = /read ?only|not extensible|Cannot (?:delete|remove) /
+const FROZEN_OBJECT_ERROR_PATTERN = /read ?only|not extensible|Cannot (?:delete|remove) /
 
 export class LateChanges {
   readonly #activation: Activation
   readonly #canFreezeState: boolean
   /** The last frozen state, the parts of it that cannot be frozen, and their contents for detecting changes. */
-  #frozen: unknown = undefined
-  #unfrozen: object[] = []
-  #contents: FlatContents | undefined = undefined
+  #frozenState: unknown = undefined
+  #unfrozenParts: object[] = []
+  #unfrozenContents: FlatContents | undefined = undefined
   /** Set if code outside the current turn has read `ctx.state`, until the end of that microtask. */
-  #lent: { readonly state: unknown } | undefined = undefined
+  #stateReadOutsideTurn: { readonly state: unknown } | undefined = undefined
 
   constructor(activation: Activation) {
     const { snapshot, restore } = activation.behavior
@@ -34,17 +35,17 @@ export class LateChanges {
   /** Freezes the state. Call it when no turn may change the state any more. */
   freeze(): void {
     const { cell, refs } = this.#activation
-    if (cell.state === this.#frozen) return
-    this.#frozen = cell.state
-    if (this.#canFreezeState) freeze(cell.state, refs, (this.#unfrozen = []))
+    if (cell.state === this.#frozenState) return
+    this.#frozenState = cell.state
+    if (this.#canFreezeState) freeze(cell.state, refs, (this.#unfrozenParts = []))
     this.#updateContents()
   }
   /** Replaces the frozen state by a mutable copy, for a turn that may write. */
   thaw(): void {
     const { cell, storedState, refs } = this.#activation
     this.check()
-    if (cell.state !== this.#frozen) return
-    if (!this.#canFreezeState) return void (this.#frozen = undefined)
+    if (cell.state !== this.#frozenState) return
+    if (!this.#canFreezeState) return void (this.#frozenState = undefined)
     try {
       storedState.adopt(mutableCopy(cell.state, refs))
     } catch {
@@ -53,21 +54,21 @@ export class LateChanges {
   }
 
   /** Returns `ctx.state` for code that may be outside its turn. While another turn is open, that is a frozen copy. */
-  stateForCaller(): unknown {
+  stateForRunningCode(): unknown {
     const { cell, transactions, storedState, refs } = this.#activation
     const { open, foreign } = transactions
     if (open === undefined) this.freeze()
     // This code outside a turn has sent a message. Let it change a copy, so that the commit fails and drops that too.
-    else if (open.isImplicit && this.#canFreezeState && cell.state === this.#frozen) this.thaw()
-    if (foreign === undefined || cell.state === this.#frozen) return cell.state
-    if (this.#lent !== undefined) return this.#lent.state
+    else if (open.isImplicit && this.#canFreezeState && cell.state === this.#frozenState) this.thaw()
+    if (foreign === undefined || cell.state === this.#frozenState) return cell.state
+    if (this.#stateReadOutsideTurn !== undefined) return this.#stateReadOutsideTurn.state
     const text = storedState.currentText()
     if (text === undefined) return cell.state // The open turn is about to fail, or to repair it.
     const state = this.#canFreezeState ? decode(text, refs) : cell.state
     if (this.#canFreezeState) freeze(state, refs, [])
-    this.#lent = { state }
+    this.#stateReadOutsideTurn = { state }
     void Promise.resolve().then(() => {
-      this.#lent = undefined
+      this.#stateReadOutsideTurn = undefined
       if (!this.#canFreezeState && transactions.open === foreign && this.#hasChangedFrom(text))
         foreign.failure = this.#lateChangeError()
     })
@@ -81,20 +82,20 @@ export class LateChanges {
   }
 
   /** Throws InvalidCall if a readonly turn has changed the state, or has failed with `error` in the attempt. */
-  afterRead(handler: string, error: unknown): void {
-    if (this.#revertChanges() || (error instanceof TypeError && FROZEN_OBJECT.test(error.message)))
+  checkUnchangedAfterRead(handler: string, error: unknown): void {
+    if (this.#revertChanges() || (error instanceof TypeError && FROZEN_OBJECT_ERROR_PATTERN.test(error.message)))
       throw this.#readonlyViolationError(handler, error)
   }
   /**
    * Throws if a readonly call in a multi-actor transaction has changed the state. `before` is the state's earlier JSON.
    */
-  afterJointRead(handler: string, before: string | undefined): void {
+  checkUnchangedAfterJointRead(handler: string, before: string | undefined): void {
     if (this.#hasChangedFrom(before)) throw this.#readonlyViolationError(handler)
   }
   /** Throws if code outside turns has changed the state, so that what it has sent meanwhile is dropped, too. */
-  beforeImplicitCommit(): void {
+  checkUnchangedBeforeImplicitCommit(): void {
     const { cell, storedState } = this.#activation
-    const isThawed = this.#canFreezeState && cell.state !== this.#frozen
+    const isThawed = this.#canFreezeState && cell.state !== this.#frozenState
     if (isThawed ? storedState.hasUnsavedChange() === true : this.#revertChanges()) throw this.#lateChangeError()
   }
   /** Reverts and logs any change that code outside a turn has made to the state since the last turn. */
@@ -107,7 +108,7 @@ export class LateChanges {
   #revertChanges(): boolean {
     const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
-    const isFrozen = cell.state === this.#frozen
+    const isFrozen = cell.state === this.#frozenState
     if (isFrozen ? !this.#updateContents() : this.#canFreezeState) return false
     const hasChanged = storedState.hasUnsavedChange() === true
     if (hasChanged) storedState.rollBack()
@@ -121,12 +122,12 @@ export class LateChanges {
   /** Notes the contents of what is not frozen. Returns true if they have changed since the last call, or cannot be stored. */
   #updateContents(): boolean {
     const { behavior, cell, refs } = this.#activation
-    if (this.#canFreezeState && this.#unfrozen.length === 0) return false
-    const contents = (this.#contents ??= new FlatContents(refs))
+    if (this.#canFreezeState && this.#unfrozenParts.length === 0) return false
+    const contents = (this.#unfrozenContents ??= new FlatContents(refs))
     try {
-      return contents.update(this.#canFreezeState ? this.#unfrozen : [plainOf(behavior, cell.state)])
+      return contents.update(this.#canFreezeState ? this.#unfrozenParts : [plainOf(behavior, cell.state)])
     } catch {
-      this.#contents = undefined
+      this.#unfrozenContents = undefined
       return true
     }
   }
@@ -136,6 +137,6 @@ export class LateChanges {
     return new InvalidCall(`${problem}. Remove readonly, or work on a copy`, { actor: id, cause })
   }
   #lateChangeError(): TurnEnded {
-    return new TurnEnded(`the state of ${this.#activation.id} ${LATE}`)
+    return new TurnEnded(`the state of ${this.#activation.id} ${CHANGED_OUTSIDE_TURN_MESSAGE}`)
   }
 }
