@@ -66,14 +66,14 @@ export async function writeBackup(
     return saved
   })
   const backup = { groups, nodes, ...Object.fromEntries(Object.entries(lists).filter(([, list]) => list?.length > 0)) }
-  for (const gap of gapsOf(backup))
+  for (const gap of describeBackupGaps(backup))
     receiver(by).core.emit('log', { actor: 'backup', level: 'warn', text: `backup: ${folder} ${gap}`, data: undefined })
   return backup
 }
 
 async function refuseIncompleteBackup(by: Sends, { omitted = [], unpaused = [] }: Partial<Backup>): Promise<void> {
   const hasData = await Promise.all(omitted.map(item => hasActorData(by, item)))
-  const gaps = [...gapsOf({ omitted: omitted.filter((_, at) => hasData[at]), unpaused })]
+  const gaps = [...describeBackupGaps({ omitted: omitted.filter((_, at) => hasData[at]), unpaused })]
   if (gaps.length === 0) return
   const advice = 'Try again once each node is up or decommissioned, or pass partial: true to save the rest'
   const paxos = unpaused.length > 0 ? '. Only a program that imports @troupe/paxos can pause tells' : ''
@@ -84,7 +84,7 @@ async function refuseIncompleteBackup(by: Sends, { omitted = [], unpaused = [] }
 }
 
 /** Describes what a backup lacks, in sentences without their subject. */
-export function* gapsOf({ omitted, unpaused }: Partial<Backup>): Generator<string> {
+export function* describeBackupGaps({ omitted, unpaused }: Partial<Backup>): Generator<string> {
   if (omitted?.length) yield `lacks the files of ${omitted.map(({ path, why }) => `${path} (${why})`).join(', ')}`
   if (unpaused?.length) yield `may lack tells between groups, as ${unpaused.join(', ')} did not pause them`
 }

@@ -2,17 +2,17 @@
 //
 // The compiler checks that a thread has them where a system hands out its own (system/local-system.ts).
 import type { ActorCalls } from '../core/thread/actor-calls.ts'
-import type { CalledThread } from '../core/thread/call-schemas.ts'
+import type { ControlCallThread } from '../core/thread/call-schemas.ts'
 import type { HeaderOf, StepSpan, TraceHeaders } from '../core/trace.ts'
 
-export interface HostingThread extends CalledThread {
+export interface HostingThread extends ControlCallThread {
   readonly calls: ActorCalls
-  readonly outbound: CalledThread['outbound'] & {
+  readonly outbound: ControlCallThread['outbound'] & {
     /** Encodes `args` once for all the messages that `send` sends with them. */
     broadcast(args: readonly unknown[], send: () => void): void
   }
   /** The thread's client of the store, which is created on first use. */
-  storeClient: CalledThread['storeClient']
+  storeClient: ControlCallThread['storeClient']
   /** Calls `send` within the trace that a request's headers name. */
   inTrace<T>(header: HeaderOf, send: () => T): T
   /** The W3C headers of the active trace. */

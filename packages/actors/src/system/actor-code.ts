@@ -5,11 +5,11 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import type { ChannelThread } from '../core/channels/thread.ts'
 import { awaitsOwnPromise } from '../core/thread/waiting.ts'
 import { callTracking, isLoadingModule, NO_SYSTEM_IN_CALL } from '../runtime/modules/host-mark.ts'
-import { hasCheapContext } from '../runtime/threads/async-context.ts'
+import { isAsyncContextCheap } from '../runtime/threads/async-context.ts'
 
 /** Call it right before the platform is created, whose async context all turns inherit. */
 export function trackActorCode(coreOf: () => ChannelThread): void {
-  if (hasCheapContext) {
+  if (isAsyncContextCheap) {
     const context = new AsyncLocalStorage<boolean>()
     context.enterWith(true)
     callTracking.isInCall = () => context.getStore() === true

@@ -29,7 +29,7 @@ export function leftError({ id }: { id: ActorId }, nodeId: string | undefined): 
 }
 
 /** The error for a `tryReceive` or `trySelect` that cannot reach a value, because another thread or node holds it. */
-export function unreachableError(id: ActorId, where: 'thread' | 'node'): InvalidCall {
+export function valueUnreachableError(id: ActorId, where: 'thread' | 'node'): InvalidCall {
   const advice = 'use receive with a deadline, or select with after(1)'
   return new InvalidCall(`${id}: a try cannot reach the next value, which is on another ${where}; ${advice}`)
 }

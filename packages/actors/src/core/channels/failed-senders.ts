@@ -53,7 +53,7 @@ export function reportFailedSender(chan: Chan, error: unknown, mayBeReader = fal
 // ── one thread's goroutines ────────────────────────────────────────────────────────────────────────────────────
 
 /** The channels on which a goroutine can send through its arguments, each with whether it could also receive. */
-export type GivenChannels = Map<Chan, boolean>
+export type SendableChannels = Map<Chan, boolean>
 
 export interface GoroutineSender {
   /**
@@ -69,49 +69,49 @@ export interface GoroutineSender {
 
 /** Registers a goroutine under `key` as a sender of its channels. Returns the function to call when it has ended. */
 export function registerGoroutineSender(
-  channels: GivenChannels,
+  channels: SendableChannels,
   key: object,
   kind: GoroutineSender['kind'],
   id: GoroutineSender['id'] = () => '',
 ): () => void {
   for (const [chan, isWhole] of channels)
-    (chan.givenSenders ??= new Map()).set(key, { role: isWhole ? 'undecided' : 'sender', kind, id })
+    (chan.goroutineSenders ??= new Map()).set(key, { role: isWhole ? 'undecided' : 'sender', kind, id })
   return () => {
-    for (const chan of channels.keys()) if (chan.givenSenders!.delete(key)) reportSenderEvent(chan, 'ended')
+    for (const chan of channels.keys()) if (chan.goroutineSenders!.delete(key)) reportSenderEvent(chan, 'ended')
   }
 }
 /** Clears the sender failure of these channels, as a new goroutine may replace the one that has thrown. */
-export function reportSenderStarted(channels: GivenChannels): void {
+export function reportSenderStarted(channels: SendableChannels): void {
   for (const chan of channels.keys()) reportSenderEvent(chan, 'started')
 }
 /** Reports to a goroutine's channels that it has thrown. `cell` is undefined if it ran on another thread. */
-export function failSenders(channels: GivenChannels, cell: Cell | undefined, error: unknown): void {
+export function reportGoroutineFailure(channels: SendableChannels, cell: Cell | undefined, error: unknown): void {
   for (const [chan, isWhole] of channels) {
-    const role = (cell && chan.givenSenders?.get(cell)?.role) ?? (isWhole ? 'undecided' : 'sender')
+    const role = (cell && chan.goroutineSenders?.get(cell)?.role) ?? (isWhole ? 'undecided' : 'sender')
     if (role !== 'reader') reportFailedSender(chan, error, role === 'undecided')
   }
 }
 
 /** Records that `owner` sends on the channel. Call it at an end's first send, and at each while a sender has failed. */
-export function noteSend(chan: Chan, owner: Cell | undefined): true {
+export function recordChannelSend(chan: Chan, owner: Cell | undefined): true {
   if (owner === undefined || !recordChannelRole(chan, owner, 'sender')) chan.hasOtherSender = true
   if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') reportSenderEvent(chan, 'sent')
   return true
 }
 /** Records that `owner` receives from the channel. Call it at the first receive through a two-way `Channel`. */
-export function noteReceive(chan: Chan, owner: Cell | undefined): true {
+export function recordChannelReceive(chan: Chan, owner: Cell | undefined): true {
   if (owner !== undefined && recordChannelRole(chan, owner, 'reader')) reportSenderEvent(chan, 'ended')
   return true
 }
 /**
  * Records that `owner` sends on or reads the channel. Returns false if it is no goroutine that was given the channel.
  */
-function recordChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
-  const given = givenSenders?.get(owner)
+function recordChannelRole({ goroutineSenders }: Chan, owner: Cell, role: 'sender' | 'reader'): boolean {
+  const given = goroutineSenders?.get(owner)
   if (given === undefined) return false
   const supervised = owner.extra!.run!.supervised
   if (given.role !== 'reader') given.role = role
-  const record = supervised && givenSenders!.get(supervised)
+  const record = supervised && goroutineSenders!.get(supervised)
   if (record !== undefined) record.role = given.role
   return true
 }
@@ -122,14 +122,14 @@ function recordChannelRole({ givenSenders }: Chan, owner: Cell, role: 'sender' |
 type SenderReport = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
 const ASSUMED_SENDER_REPORT: SenderReport = [true, [], [], false]
 
-export const sendersByKey = ({ entries }: Channels, key: ChannelKey): SenderReport =>
+export const senderReportForKey = ({ entries }: Channels, key: ChannelKey): SenderReport =>
   senderReportOf(entries.get(key)?.known)
 
 function senderReportOf(chan: Chan | undefined): SenderReport {
   // A goroutine's mailbox may always have a sender, as each copy of its task can send to it.
   if (chan?.isMailbox === true) return ASSUMED_SENDER_REPORT
   const [elsewhere, readers]: [string[], string[]] = [[], []]
-  for (const { role, kind, id } of chan?.givenSenders?.values() ?? []) {
+  for (const { role, kind, id } of chan?.goroutineSenders?.values() ?? []) {
     if (role === 'sender' || (role === 'undecided' && kind === 'here')) return ASSUMED_SENDER_REPORT
     if (kind !== 'supervised') (kind === 'here' ? readers : elsewhere).push(id())
   }

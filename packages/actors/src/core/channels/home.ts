@@ -78,7 +78,7 @@ export class Home {
   /**
    * How many confirmations of values sent to other threads are pending. The channel cannot end while one may return.
    */
-  #confirmations = 0
+  #pendingDeliveryConfirmations = 0
   #isRetryScheduled = false
   /** How often in a row this channel has retried to complete waiting selects that another channel had locked. */
   #retries = 0
@@ -104,7 +104,7 @@ export class Home {
   get readiness(): number {
     const { state, buffer, chan } = this
     if (chan.way.kind === 'ring') return chan.way.readiness
-    if (state === 'closed' && buffer.count === 0 && this.pauses === 0 && !this.#awaitsReturns())
+    if (state === 'closed' && buffer.count === 0 && this.pauses === 0 && !this.#isAwaitingReturnedValues())
       return CAN_RECEIVE | CAN_SEND | IS_DRAINED
     const canReceive = buffer.count > 0 || this.senders.first !== undefined
     const canSend = state !== 'open' || buffer.count < this.capacity || !this.blocked
@@ -187,7 +187,7 @@ export class Home {
       if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return value
     }
-    if (this.state === 'closed' && (isPoll || !this.#awaitsReturns())) {
+    if (this.state === 'closed' && (isPoll || !this.#isAwaitingReturnedValues())) {
       this.#hasEndedReceiver = true
       return DRAINED
     }
@@ -206,7 +206,7 @@ export class Home {
   /** Takes back the value of a stopped receiver, ahead of later values, even if the channel is full or closed. */
   putBack(value: HeldValue): void {
     const { buffer, core, chan } = this
-    chan.needHome('returnedValue')
+    chan.requestHeapBuffer('returnedValue')
     // Nobody expects further values from a producer that its reader has cancelled.
     const mayBeMissed = (this.#hasEndedReceiver || this.peers?.hasSentEnd) && !chan.stream?.status.isCancelled
     if (mayBeMissed) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
@@ -271,7 +271,8 @@ export class Home {
     const { noReceiver, senders, receivers, buffer } = this
     // A stream whose producer has died stays open, because other code may still send or close.
     const noSender = this.noSender ?? (this.state === 'open' ? this.chan.stream?.orphanError : undefined)
-    const awaitsReturns = this.pauses + this.#confirmations > 0 || (this.loans !== undefined && this.state !== 'open')
+    const awaitsReturns =
+      this.pauses + this.#pendingDeliveryConfirmations > 0 || (this.loans !== undefined && this.state !== 'open')
     if (noSender !== undefined && buffer.count === 0 && !awaitsReturns) this.#fail(receivers, senders, noSender)
     if (noReceiver !== undefined) this.#fail(senders, receivers, noReceiver)
   }
@@ -419,18 +420,18 @@ export class Home {
     for (let sender = this.#take(this.senders); sender !== undefined; sender = this.#take(this.senders)) sender.ended()
     if (this.buffer.count > 0) return
     if (this.state !== 'closed') return stopPrefetches(this)
-    if (this.#awaitsReturns()) return
+    if (this.#isAwaitingReturnedValues()) return
     for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers)) {
       this.#hasEndedReceiver = true
       waiter.ended()
     }
   }
   /** True until the threads that got a drained channel's last values have confirmed them. Asks them if need be. */
-  #awaitsReturns(): boolean {
-    if (this.peers === undefined || this.peers.served.size === 0) return this.#confirmations > 0
-    this.#confirmations++
-    void withTimeout(this.core, MAX_PAUSE_MS, this.peers.confirmServed()).then(() => {
-      if (--this.#confirmations === 0 && this.chan.home === this) this.settle()
+  #isAwaitingReturnedValues(): boolean {
+    if (this.peers === undefined || this.peers.served.size === 0) return this.#pendingDeliveryConfirmations > 0
+    this.#pendingDeliveryConfirmations++
+    void withTimeout(this.core, MAX_PAUSE_MS, this.peers.confirmValuesDelivered()).then(() => {
+      if (--this.#pendingDeliveryConfirmations === 0 && this.chan.home === this) this.settle()
     })
     return true
   }
@@ -462,7 +463,7 @@ export class Home {
  */
 export function decodeBufferedEnds(home: Home): void {
   const { buffer, chan, core } = home
-  chan.needHome('unshared')
+  chan.requestHeapBuffer('unshared')
   if (buffer.count === 0) return
   void Promise.resolve().then(() => {
     home.preview?.interrupt() // or a try would decode the same ends again

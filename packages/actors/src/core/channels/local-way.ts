@@ -6,7 +6,7 @@ import type { Home } from './home.ts'
 import { recordSentTo } from './remote/send-order.ts'
 import { type HeldValue, hold, offer, takeOffered } from './value.ts'
 import type { Wait } from './waiter.ts'
-import { NOTHING, type SendCall, type Way } from './way.ts'
+import { NOTHING, type SendMethodName, type Way } from './way.ts'
 
 export class LocalChannelAccess implements Way<Wait> {
   readonly kind = 'local'
@@ -23,7 +23,7 @@ export class LocalChannelAccess implements Way<Wait> {
     const held = hold(chan.core, value)
     return this.#sendHeldValue(held, 'send') ? NOTHING : held
   }
-  offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean {
+  offer(value: unknown, call: SendMethodName, owner: Cell | undefined): boolean {
     const home = this.#home
     const { core, key } = this.#chan
     this.#chan.checkOpen(call)
@@ -35,12 +35,12 @@ export class LocalChannelAccess implements Way<Wait> {
     return false
   }
   /** Sends a value without waiting. Checks again that the channel is open, as copying the value may have run user code. */
-  #sendHeldValue(held: HeldValue, call: SendCall): boolean {
+  #sendHeldValue(held: HeldValue, call: SendMethodName): boolean {
     const chan = this.#chan
     const home = this.#home
     // For a channel that no other thread knows, the local state is enough to tell that it is open.
     if (home.state !== 'open' || (chan.key ?? chan.broken) !== undefined) chan.checkOpen(call)
-    if (chan.way !== this) chan.needHome('order') // a getter may have sent an end of this channel
+    if (chan.way !== this) chan.requestHeapBuffer('order') // a getter may have sent an end of this channel
     home.sent++
     home.noSender = undefined
     if (home.peers?.hasOwnFramesInTransit !== true) return home.place(held, false, call === 'trySend')

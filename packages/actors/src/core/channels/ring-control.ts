@@ -7,7 +7,7 @@
 // Invariants:
 // - While a ring is open, the home has no values, waiters, credit or loans, and the gauge counts no slot.
 // - The waiters of a sealed ring queue at the home again. The home serves none until all have, or for
-//   MAX_REQUEUE_MS, and then restores their order of arrival.
+//   WAITER_REQUEUE_TIMEOUT_MS, and then restores their order of arrival.
 import { WAKE } from '../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { Alarm } from '../timers.ts'
@@ -17,7 +17,7 @@ import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { encoded } from './packed-value.ts'
 import { Carrier, retain } from './value.ts'
 import type { Wait, WaitQueue } from './waiter.ts'
-import { chooseWay, type HomeReason, MAX_CHEAP_BACKLOG } from './way-choice.ts'
+import { chooseBufferLocation, type HeapBufferReason, MAX_VALUES_TO_COPY_FROM_RING } from './way-choice.ts'
 import { Port } from './ring/port.ts'
 import type { Requeued, RingHold, RingLocation, Rings } from './ring/rings.ts'
 import { RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
@@ -29,7 +29,7 @@ const MIN_CELLS = 64
 /** A ring that has carried fewer values did not pay, so the delay before the next one doubles, up to MAX_DELAY_MS. */
 const MIN_USEFUL_VALUES = 256
 const MAX_DELAY_MS = 1_000
-const MAX_REQUEUE_MS = 50
+const WAITER_REQUEUE_TIMEOUT_MS = 50
 /** A home that has received this many of its own values in a row gives up its ring. The number doubles each time. */
 const FIRST_LOCAL_VALUES = 256
 
@@ -44,7 +44,7 @@ export class RingControl {
   /** How many values must leave the buffer before the rest fit into a ring. */
   #misfits = 0
   /** How many of the values that were last copied into a ring must still be received before another ring opens. */
-  #copiedValues: number
+  #receivesBeforeNextRing: number
   #localValuesToSeal = FIRST_LOCAL_VALUES
   /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
   #awaited: { readonly threads: Set<number>; readonly cancelTimer: () => void } | undefined = undefined
@@ -54,7 +54,7 @@ export class RingControl {
 
   constructor(home: Home) {
     this.#home = home
-    this.#copiedValues = Math.min(home.copiedUntil - home.received, home.buffer.count)
+    this.#receivesBeforeNextRing = Math.min(home.copiedUntil - home.received, home.buffer.count)
   }
   get #rings(): Rings {
     return this.#home.core.channels.ensureRings()
@@ -66,7 +66,7 @@ export class RingControl {
   start(): void {
     const { buffer, senders, receivers } = this.#home
     if (buffer.count === 0 && (senders.first ?? receivers.first) === undefined) this.tryOpen()
-    else this.#home.core.channels.entries.copySoon(() => this.tryOpen())
+    else this.#home.core.channels.entries.deferRingCopy(() => this.tryOpen())
   }
   /** Opens a ring soon, because another thread uses the channel. */
   request(): void {
@@ -82,12 +82,12 @@ export class RingControl {
   }
   onValueTaken(): void {
     if (this.#misfits > 0 && --this.#misfits === 0) this.retry()
-    if (this.#copiedValues > 0 && --this.#copiedValues === 0) this.retry()
+    if (this.#receivesBeforeNextRing > 0 && --this.#receivesBeforeNextRing === 0) this.retry()
   }
   /** Call this when the home moves away, or has no peers any more. */
   stop(): void {
     this.#home.ringControl = undefined
-    this.#home.copiedUntil = this.#home.received + this.#copiedValues
+    this.#home.copiedUntil = this.#home.received + this.#receivesBeforeNextRing
     this.#endWait()
     this.#closeIfPending()
     for (const timer of [this.#timer, this.#stayTimer]) if (timer !== undefined) this.#home.core.timers.clear(timer)
@@ -101,11 +101,13 @@ export class RingControl {
     const hasEarlyFrames = peers.all.some(({ early }) => Boolean(early?.size))
     const hasDoubts = (peers.departedSides | peers.doubtedSides | peers.strayEnds) !== 0 || home.room!.isInexact
     const error = home.noSender ?? home.noReceiver ?? chan.broken ?? chan.producerError
-    const way = chooseWay(
+    const way = chooseBufferLocation(
       'home',
       [
         this.#misfits > 0 && 'misfit',
-        this.#copiedValues > 0 && (home.isCopiedTwice || home.room!.gauge?.hasPollingPeer !== true) && 'copiedBacklog',
+        this.#receivesBeforeNextRing > 0 &&
+          (home.isCopiedTwice || home.room!.gauge?.hasPollingPeer !== true) &&
+          'copiedBacklog',
         peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
         (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
         (home.pauses > 0 || home.loans !== undefined) && 'returnedValue',
@@ -154,8 +156,8 @@ export class RingControl {
     }
     scratch.clear()
     // The copy counts even if the ring is not used after all.
-    this.#home.isCopiedTwice = this.#copiedValues > 0
-    this.#copiedValues = index - MAX_CHEAP_BACKLOG
+    this.#home.isCopiedTwice = this.#receivesBeforeNextRing > 0
+    this.#receivesBeforeNextRing = index - MAX_VALUES_TO_COPY_FROM_RING
     if (index < buffer.count) this.#misfits = index + 1
     else if (state === 'closed') ring.close()
     return this.#misfits === 0
@@ -174,7 +176,7 @@ export class RingControl {
   }
   #watch(hold: RingHold): void {
     const { chan } = this.#home
-    if (chan.capacity > FIRST_CELLS) hold.shrink = () => chan.needHome('oversized')
+    if (chan.capacity > FIRST_CELLS) hold.shrink = () => chan.requestHeapBuffer('oversized')
     this.#rings.sweepLater(hold)
   }
   #delayNext(): void {
@@ -216,8 +218,8 @@ export class RingControl {
     this.#watch(hold)
     // Nobody has taken the values back if a thread has ended during the move.
     const hasLostThread = hold.seats.threads.some(thread => core.peers.hasLost(thread))
-    if (hasLostThread) chan.needHome('threadEnded')
-    else if (!wasInUse || hold.ring.state === 'sealed') chan.needHome('sealed')
+    if (hasLostThread) chan.requestHeapBuffer('threadEnded')
+    else if (!wasInUse || hold.ring.state === 'sealed') chan.requestHeapBuffer('sealed')
   }
 
   // ── taking back ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -227,7 +229,7 @@ export class RingControl {
     if (valuesInARow < this.#localValuesToSeal || this.#home.room!.gauge!.hasPollingPeer) return
     this.#localValuesToSeal *= 2
     this.#isWanted = false
-    this.#home.chan.needHome('localUse')
+    this.#home.chan.requestHeapBuffer('localUse')
   }
   /** Seals the ring, and moves its values and this thread's waiters to the home. */
   takeBack(port: Port): void {
@@ -238,7 +240,7 @@ export class RingControl {
     const scratch = this.#rings.remaining
     ring.empty(scratch, () => buffer.push(retain(scratch.borrow(core))))
     home.room!.takeBack(buffer.count)
-    this.#copiedValues = Math.min(this.#copiedValues - ring.received, buffer.count)
+    this.#receivesBeforeNextRing = Math.min(this.#receivesBeforeNextRing - ring.received, buffer.count)
     for (const waiter of receivers) home.receivers.add(waiter)
     for (const waiter of senders) home.senders.add(waiter)
     this.#dismissSeats(port.hold, receivers.length + senders.length > 0)
@@ -274,7 +276,7 @@ export class RingControl {
       if (seats.isParked(seat, RECEIVERS) || seats.isParked(seat, SENDERS)) parked.add(thread)
     }
     if (parked.size === 0) return
-    this.#awaited = { threads: parked, cancelTimer: core.later(MAX_REQUEUE_MS, () => this.#resume()) }
+    this.#awaited = { threads: parked, cancelTimer: core.later(WAITER_REQUEUE_TIMEOUT_MS, () => this.#resume()) }
     home.pauses++
     home.areSendersPaused = true
   }
@@ -292,7 +294,7 @@ export class RingControl {
   /** Handles REQUEUED. */
   onRequeued(thread: number, ringId: number, requeued: Requeued): void {
     const { chan, peers } = this.#home
-    if (chan.port?.hold.seats.ringId === ringId) chan.needHome('sealed')
+    if (chan.port?.hold.seats.ringId === ringId) chan.requestHeapBuffer('sealed')
     if (this.#awaited === undefined) return
     for (const [ticket, arrival] of requeued) {
       const waiter = peers!.waiters.get(thread, ticket)
@@ -333,8 +335,8 @@ function sortByArrival(queue: WaitQueue): void {
   for (const waiter of [...early.toSorted((a, b) => (a.arrival! - b.arrival!) | 0), ...late]) queue.add(waiter)
 }
 
-export function applyReason(chan: Chan, port: Port, reason: HomeReason): void {
-  if (chooseWay('ring', [reason], port.ring.count) === 'home') leaveRing(chan, port)
+export function leaveRingIfNeeded(chan: Chan, port: Port, reason: HeapBufferReason): void {
+  if (chooseBufferLocation('ring', [reason], port.ring.count) === 'home') leaveRing(chan, port)
 }
 /** Seals a channel's ring. The home takes its values back, and any other thread sends its waits to the home. */
 function leaveRing(chan: Chan, port: Port): void {
@@ -349,5 +351,5 @@ function leaveRing(chan: Chan, port: Port): void {
   const waits = [...receivers, ...senders] as Wait[]
   for (const wait of waits) chan.reenter(wait)
   const arrivals: Requeued = waits.flatMap(({ ticket, arrival }) => (arrival === undefined ? [] : [[ticket, arrival]]))
-  core.channels.rings!.reportLeft(proxy!.entry, ringId, core.platform.thread, arrivals)
+  core.channels.rings!.reportRingLeft(proxy!.entry, ringId, core.platform.thread, arrivals)
 }

@@ -50,7 +50,7 @@ export interface ChannelThread extends ValueThread {
   readonly goroutines: {
     readonly pipelines: PipelineRules
     /** Called when a moving actor sends on or closes a channel, perhaps to end the goroutines that read it. */
-    dismissReaders(cell: Cell, chan: Chan): void
+    markReadersInterrupted(cell: Cell, chan: Chan): void
   }
   readonly calls: MessagingThread['calls'] & {
     ask(thread: number, operation: HandoverCall | 'usedChannels' | 'drainChannels', args: unknown): Promise<unknown>

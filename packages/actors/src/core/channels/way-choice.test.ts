@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { chooseWay, type HomeReason } from './way-choice.ts'
+import { chooseBufferLocation, type HeapBufferReason } from './way-choice.ts'
 
-const TABLE: Record<HomeReason, [fromRing: string, fromRingWithBacklog: string, fromHome: string]> = {
+const TABLE: Record<HeapBufferReason, [fromRing: string, fromRingWithBacklog: string, fromHome: string]> = {
   sealed: ['home', 'home', 'ring'],
   order: ['home', 'home', 'ring'],
   threadEnded: ['home', 'home', 'ring'],
@@ -18,14 +18,17 @@ const TABLE: Record<HomeReason, [fromRing: string, fromRingWithBacklog: string, 
   failure: ['home', 'home', 'home'],
 }
 
-test.each(Object.keys(TABLE) as HomeReason[])(
+test.each(Object.keys(TABLE) as HeapBufferReason[])(
   "the reason '%s' decides, with the backlog's size, whether a channel's buffer leaves its shared-memory ring",
   reason => {
-    const fromRing = [1_024, 1_025].map(backlog => chooseWay('ring', [reason], backlog))
-    expect([...fromRing, chooseWay('home', [false, reason], 0)]).toEqual(TABLE[reason])
+    const fromRing = [1_024, 1_025].map(backlog => chooseBufferLocation('ring', [reason], backlog))
+    expect([...fromRing, chooseBufferLocation('home', [false, reason], 0)]).toEqual(TABLE[reason])
   },
 )
 
 test("a channel's buffer is a shared-memory ring unless a reason rules that out", () => {
-  expect([chooseWay('ring', [], 0), chooseWay('home', [false, false], 1e6)]).toEqual(['ring', 'ring'])
+  expect([chooseBufferLocation('ring', [], 0), chooseBufferLocation('home', [false, false], 1e6)]).toEqual([
+    'ring',
+    'ring',
+  ])
 })

@@ -1,14 +1,14 @@
 // Decides whether a channel's buffer is in a ring or at its home. Other code only reports reasons for the home, through
-// `Chan.needHome`, and ring-control.ts carries the decision out.
+// `Chan.requestHeapBuffer`, and ring-control.ts carries the decision out.
 
 /** Leaving a ring copies its values to the heap, so a larger backlog stays there unless it must move. */
-export const MAX_CHEAP_BACKLOG = 1_024
+export const MAX_VALUES_TO_COPY_FROM_RING = 1_024
 
 /**
  * An event ends a ring, and a new one may follow at once. A state also prevents the next ring while it lasts. An optional
  * reason ends only a ring with a small backlog.
  */
-const REASONS = {
+const HEAP_BUFFER_REASONS = {
   /** A value does not fit into the channel's shared-memory ring, or another thread has sealed the ring. */
   sealed: 'event',
   /** A channel operation must take effect after others that were sent to the home, or that wait on other threads. */
@@ -38,15 +38,23 @@ const REASONS = {
   /** The channel or its stream has failed, or its owning thread must find out whether it has. */
   failure: 'state',
 } as const
-export type HomeReason = keyof typeof REASONS
-type Place = 'ring' | 'home'
+export type HeapBufferReason = keyof typeof HEAP_BUFFER_REASONS
+type BufferLocation = 'ring' | 'home'
 
 /** Decides whether a channel's buffer belongs in shared memory or in its owner's heap. `false` reasons are ignored. */
-export function chooseWay(current: Place, reasons: readonly (HomeReason | false)[], backlog: number): Place {
+export function chooseBufferLocation(
+  current: BufferLocation,
+  reasons: readonly (HeapBufferReason | false)[],
+  backlog: number,
+): BufferLocation {
   for (const reason of reasons) {
     if (reason === false) continue
-    const kind = REASONS[reason]
-    if (current === 'home' ? kind.endsWith('state') : !kind.startsWith('optional') || backlog <= MAX_CHEAP_BACKLOG)
+    const kind = HEAP_BUFFER_REASONS[reason]
+    if (
+      current === 'home'
+        ? kind.endsWith('state')
+        : !kind.startsWith('optional') || backlog <= MAX_VALUES_TO_COPY_FROM_RING
+    )
       return 'home'
   }
   return 'ring'

@@ -20,14 +20,14 @@ export const SENDS = 1
 export const RECEIVES = 2
 export const BOTH_SIDES: number = SENDS | RECEIVES
 
-export type SendCall = 'send' | 'trySend'
+export type SendMethodName = 'send' | 'trySend'
 
 export interface Way<Wait> {
   readonly kind: 'local' | 'ring' | 'remote'
   /** Sends a value if it need not wait, and returns NOTHING. Otherwise returns the value to queue. */
   put(value: unknown, owner: Cell | undefined): unknown
   /** Sends a value only if that needs no waiting, and returns whether it has. An unsent value is left untouched. */
-  offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean
+  offer(value: unknown, call: SendMethodName, owner: Cell | undefined): boolean
   /** Takes the channel's next value, which must be decoded at once. Returns NOTHING or DRAINED if there is none. */
   get(isTry: boolean, isPoll: boolean): unknown
   /** Queues a blocked send or receive. Throws NotSendable. */

@@ -35,7 +35,7 @@ const JOB_WAS_CUT =
   'did not end in time for the shutdown, and was cut; pass its ctx.signal to the wait between two jobs, or raise the deadline'
 
 /** The deadlines, by `platform.now()`, of the shutdown stage `jobs`, which waits for goroutines. */
-export interface JobLimits {
+export interface JobDeadlines {
   readonly until: number
   /** The deadline for goroutines whose actors have moved, as those were asked to end earlier. */
   readonly movedUntil?: number
@@ -45,12 +45,12 @@ export interface JobLimits {
   readonly isLast?: boolean
 }
 
-export type MessageStep = 'passOn' | 'handle' | 'finishTells' | 'settle' | 'settleForExit'
+export type MessageDrainStep = 'passOn' | 'handle' | 'finishTells' | 'settle' | 'settleForExit'
 export type CloseRequest =
   /** Asks a thread for a token that proves it idle. An idle thread first delivers all its messages to `threads`. */
   | { readonly stage: 'idle'; readonly threads: readonly number[] }
   /** Asks a thread to run one step of draining its actors' mailboxes (accepted-messages.ts), and for the result. */
-  | { readonly stage: 'messages'; readonly step: MessageStep }
+  | { readonly stage: 'messages'; readonly step: MessageDrainStep }
   /** Asks a thread to reply once the other nodes have received the messages that it has sent. */
   | { readonly stage: 'deliver'; readonly withinMs: number }
   /** Asks a thread what its actors have dropped, and which have left messages from before the close unhandled. */
@@ -60,7 +60,7 @@ export type CloseRequest =
   /** Tells a thread to ask its service goroutines to end. It replies at once. */
   | { readonly stage: 'services' }
   /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
-  | ({ readonly stage: 'jobs' } & JobLimits)
+  | ({ readonly stage: 'jobs' } & JobDeadlines)
   /** The thread replies when its recalled services have read what they were sent: with true, if it has any. */
   | { readonly stage: 'calls'; readonly until: number }
   /** The thread cuts the jobs that are left. The reply is true if this shutdown has cut a job, a shield or a step. */
@@ -91,12 +91,12 @@ export type CloseRequest =
   | { readonly stage: 'resources'; readonly withinMs: number }
 
 /** A thread's reply to the shutdown stage `finish`, once all its actors have stopped. */
-export type Finished = { readonly hasResources: boolean; readonly hasDropped: boolean }
+export type FinishStageReply = { readonly hasResources: boolean; readonly hasDropped: boolean }
 /** A thread's reply to the shutdown stage `dropped`: the messages and work that it has left undone. */
-export type Leftovers = [
+export type UnfinishedWorkReport = [
   dropped: DroppedWorkCounts,
   unhandled: [actor: CutOff, messages: number][],
-  hasCutTell: boolean,
+  hasInterruptedTell: boolean,
 ]
 
 export class CloseStages {
@@ -255,16 +255,20 @@ export class CloseStages {
   }
 
   async #idleTokenAfterFlush(threads: readonly number[]): Promise<string | undefined> {
-    const mark = this.accepted.idleMark
+    const mark = this.accepted.idleToken
     this.areTimersPaused = mark !== undefined
     if (mark !== undefined) await this.#flush(threads)
     return mark
   }
 
-  #unfinishedWork(): Leftovers {
+  #unfinishedWork(): UnfinishedWorkReport {
     const unhandled = this.accepted.takeActorsWithUnhandledMessages()
     const { dropped } = this
-    return [dropped.take(), unhandled.map(([cell, count]) => [describe(cell, 'unhandled'), count]), dropped.hasCutTell]
+    return [
+      dropped.take(),
+      unhandled.map(([cell, count]) => [describe(cell, 'unhandled'), count]),
+      dropped.hasInterruptedTell,
+    ]
   }
 
   async #finishSteps(ms: number): Promise<void> {
@@ -281,7 +285,7 @@ export class CloseStages {
     void this.recalls.begin()
     for (const cell of this.#jobs) if (actionOf(cell, 'jobs') === 'ask to end') askGoroutineToEnd(cell, SYSTEM_ENDS)
   }
-  async #finishJobs({ until, movedUntil = Infinity, signallessUntil = Infinity }: JobLimits): Promise<boolean> {
+  async #finishJobs({ until, movedUntil = Infinity, signallessUntil = Infinity }: JobDeadlines): Promise<boolean> {
     const { directory, platform } = this.#core
     this.#endServices()
     if (this.#mayJobsKeepRunning) for (const { extra } of directory) extra?.supervisor?.hold('job')
@@ -404,7 +408,7 @@ export class CloseStages {
     await Promise.all(others.map(thread => handoffs.senders.flushed(thread)))
   }
 
-  async #finish(graceMs: number): Promise<Finished> {
+  async #finish(graceMs: number): Promise<FinishStageReply> {
     this.beginLastStage()
     await stopAll(this.#core, graceMs)
     return { hasResources: !resourcesOf(this.#core).isEmpty, hasDropped: !this.dropped.isEmpty }

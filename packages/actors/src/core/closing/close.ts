@@ -11,8 +11,15 @@
 import { checkOptions } from '../../client/check-options.ts'
 import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
-import type { CloseRequest, Finished, JobLimits, Leftovers, MessageStep, Ranked } from './close-stages.ts'
-import { logDropped } from './dropped-messages.ts'
+import type {
+  CloseRequest,
+  FinishStageReply,
+  JobDeadlines,
+  UnfinishedWorkReport,
+  MessageDrainStep,
+  Ranked,
+} from './close-stages.ts'
+import { logDroppedWork } from './dropped-messages.ts'
 import { FOLLOW_UP_MESSAGES_WAIT_MS, STALL_TIMEOUT_MS } from '../supervision/orderly-stop.ts'
 import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
 import type { ClosingThread } from './thread.ts'
@@ -67,12 +74,12 @@ const PROGRESS_INTERVAL_MS = 100
 /** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
 /** A shutdown waits for a message through at most this many routers. After that it counts as a new message. */
-const MAX_HOPS = 4
+const MAX_ROUTER_HOPS = 4
 /** A shutdown stops waiting for forwarded messages after this many rounds in which their number has not fallen. */
-const MAX_VAIN_ROUNDS = 4
+const MAX_ROUNDS_WITHOUT_PROGRESS = 4
 const MAX_SETTLE_PAUSE_MS = 8
 /** How long `system.close()` waits for a service goroutine that has never read `ctx.signal`. */
-const SIGNALLESS_SERVICE_MS = 1_000
+const SERVICE_WITHOUT_SIGNAL_WAIT_MS = 1_000
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
@@ -94,7 +101,7 @@ export async function stopActors(core: ClosingThread, ending: Ending): Promise<C
   else if (!close.wasIdle) await close.finishCalls()
   await close.finish()
   const unnamed = hadHooks || close.hasHooks ? await close.cutOff('all') : 0
-  const unhandled = await close.reportDropped()
+  const unhandled = await close.reportDroppedMessages()
   await close.closeResources()
   const actors = ending.cutOff
   if (actors.length + unnamed === 0) return undefined
@@ -120,7 +127,7 @@ function describeCutOff(actors: readonly CutOff[], unnamed: number, unhandled: n
 }
 
 /** When a shutdown stops waiting for queued messages, and after how long a silence it gives up on a thread. */
-interface MessageLimits {
+interface MessageDrainLimits {
   readonly isLate: () => boolean
   readonly blockedMs: number
 }
@@ -141,11 +148,11 @@ export class Close {
    */
   #stalledMs = 0
   /** True if the shutdown has stopped waiting for messages, so that some may still pass between threads. */
-  #isUnsettled = false
+  #mayHaveMessagesInTransit = false
   /** True if the shutdown has found no message, turn, goroutine or hook on any thread. */
   wasIdle = false
   /** The reply of each thread that has finished the last stage of the shutdown. */
-  readonly #finished = new Map<number, Finished>()
+  readonly #finishReplyByThread = new Map<number, FinishStageReply>()
 
   constructor(core: ClosingThread, ending: Ending) {
     this.#core = core
@@ -163,7 +170,7 @@ export class Close {
 
   /**
    * Lets all actors handle the messages that wait or are in transit, and then lets their jobs end. After those and after
-   * `other`, which may send more, they handle what has been caused. `movedUntil` is one of the `JobLimits`.
+   * `other`, which may send more, they handle what has been caused. `movedUntil` is one of the `JobDeadlines`.
    */
   async finishWork(other?: Promise<unknown>, movedUntil = Infinity): Promise<void> {
     if (this.#ending.messages !== 'handle') return
@@ -174,36 +181,39 @@ export class Close {
     // Services end first, so that a handler's send restarts them. A restarted service reads its channel to the end.
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
-    if (this.#seemsIdle && (this.wasIdle = await this.#confirmIdle())) return
-    const hasStalled = await this.#handleEarlierMessages({ isLate, blockedMs })
-    const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SIGNALLESS_SERVICE_MS : Infinity)
+    if (this.#isThreadIdle && (this.wasIdle = await this.#confirmAllThreadsIdle())) return
+    const hasStalled = await this.#drainMessagesSentBeforeClose({ isLate, blockedMs })
+    const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SERVICE_WITHOUT_SIGNAL_WAIT_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
     // A running tell gets as long to finish as a job goroutine, less the time reserved for follow-up messages.
     const tells = { isLate: () => platform.now() >= jobs.until - FOLLOW_UP_MESSAGES_WAIT_MS, blockedMs }
     const waitForRunningTells =
-      hasStalled || tells.isLate() || this.#step({ stage: 'messages', step: 'finishTells' }, tells)
+      hasStalled || tells.isLate() || this.#requestStepFromThreads({ stage: 'messages', step: 'finishTells' }, tells)
     await Promise.all([this.finishJobs(jobs), waitForRunningTells, other])
     const causedUntil = Math.min(until, platform.now() + FOLLOW_UP_MESSAGES_WAIT_MS)
     const caused = { isLate: () => platform.now() >= causedUntil, blockedMs }
-    do if (!hasStalled) await this.#handleCausedMessages(caused)
+    do if (!hasStalled) await this.#drainFollowUpMessages(caused)
     while ((await this.finishJobs(jobs)) && !caused.isLate())
-    this.#isUnsettled = hasStalled || caused.isLate()
+    this.#mayHaveMessagesInTransit = hasStalled || caused.isLate()
     const withinMs = Math.min(STALL_TIMEOUT_MS, until - platform.now())
-    await this.#step({ stage: 'deliver', withinMs }, { isLate: () => platform.now() >= until, blockedMs })
+    await this.#requestStepFromThreads(
+      { stage: 'deliver', withinMs },
+      { isLate: () => platform.now() >= until, blockedMs },
+    )
     for (const thread of this.threads.filter(thread => this.#areSilent([thread], blockedMs)))
       this.#warnOfBlockedThread(thread)
     this.#stalledMs = Math.max(0, ...this.#silentMs.values())
   }
   /** True if this thread is idle. In a cluster it never is, as other nodes may send more messages. */
-  get #seemsIdle(): boolean {
+  get #isThreadIdle(): boolean {
     const { platform, closeStages } = this.#core
-    return platform.node === undefined && !this.hasHooks && closeStages.accepted.idleMark !== undefined
+    return platform.node === undefined && !this.hasHooks && closeStages.accepted.idleToken !== undefined
   }
   /**
    * Looks at all threads twice, with a flush in between. If all were idle and nothing has reached any of them, then
    * nothing is in transit either. A slow thread counts as busy.
    */
-  async #confirmIdle(): Promise<boolean> {
+  async #confirmAllThreadsIdle(): Promise<boolean> {
     const { threads } = this
     const look = async (flushed: readonly number[]): Promise<(string | undefined)[]> => {
       const marks = await this.#ask<string | undefined>(threads, { stage: 'idle', threads: flushed }, () => true)
@@ -214,29 +224,29 @@ export class Close {
     return this.#ending.threads().every(thread => threads.includes(thread))
   }
   /** Waits until the messages sent before the shutdown are handled. Resolves with true if it has given up. */
-  async #handleEarlierMessages(limits: MessageLimits): Promise<boolean> {
-    for (let rounds = 0, fewest = Infinity; rounds < MAX_VAIN_ROUNDS; rounds++) {
-      for (let hops = 0, before = NaN, turns = 0; hops < MAX_HOPS && turns !== before; hops++) {
+  async #drainMessagesSentBeforeClose(limits: MessageDrainLimits): Promise<boolean> {
+    for (let rounds = 0, fewest = Infinity; rounds < MAX_ROUNDS_WITHOUT_PROGRESS; rounds++) {
+      for (let hops = 0, before = NaN, turns = 0; hops < MAX_ROUTER_HOPS && turns !== before; hops++) {
         before = turns
-        turns = await this.#messageStep('passOn', limits)
+        turns = await this.#runDrainStepOnAllThreads('passOn', limits)
       }
-      const left = await this.#messageStep('handle', limits)
+      const left = await this.#runDrainStepOnAllThreads('handle', limits)
       if (left === 0 || limits.isLate()) break
       if (left < fewest) [fewest, rounds] = [left, 0]
     }
     return limits.isLate()
   }
   /** Waits for the messages that earlier messages have caused, until a whole round passes without a new turn. */
-  async #handleCausedMessages(limits: MessageLimits): Promise<void> {
+  async #drainFollowUpMessages(limits: MessageDrainLimits): Promise<void> {
     for (let steps = 0, before = NaN; !limits.isLate(); steps++) {
-      const turns = await this.#messageStep(this.#ending.isIdleExit ? 'settleForExit' : 'settle', limits)
+      const turns = await this.#runDrainStepOnAllThreads(this.#ending.isIdleExit ? 'settleForExit' : 'settle', limits)
       if (turns === before) return
       before = turns
       if (steps > 1) await this.#core.sleep(Math.min(steps / 4, MAX_SETTLE_PAUSE_MS))
     }
   }
   /** Runs one step of draining the mailboxes on all threads. Resolves with the sum of their results. */
-  async #messageStep(step: MessageStep, limits: MessageLimits): Promise<number> {
+  async #runDrainStepOnAllThreads(step: MessageDrainStep, limits: MessageDrainLimits): Promise<number> {
     // Include the threads that a spawn or a move has started on demand since the shutdown began.
     this.threads.push(...this.#ending.threads().filter(thread => !this.threads.includes(thread)))
     const threads = this.threads.filter(thread => !this.#areSilent([thread], limits.blockedMs))
@@ -245,10 +255,16 @@ export class Close {
       const isOver: GivesUp = () => limits.isLate() || threads.some(one => this.#areSilent([one], limits.blockedMs))
       await this.#ask(threads, { stage: 'flush', threads }, isOver)
     }
-    return [...(await this.#step({ stage: 'messages', step }, limits)).values()].reduce((sum, one) => sum + one, 0)
+    return [...(await this.#requestStepFromThreads({ stage: 'messages', step }, limits)).values()].reduce(
+      (sum, one) => sum + one,
+      0,
+    )
   }
   /** Sends a shutdown request to all threads, without waiting for blocked ones. Those may yet report their messages. */
-  #step(request: CloseRequest, { isLate, blockedMs }: MessageLimits): Promise<Map<number, number>> {
+  #requestStepFromThreads(
+    request: CloseRequest,
+    { isLate, blockedMs }: MessageDrainLimits,
+  ): Promise<Map<number, number>> {
     const blocked = this.threads.filter(thread => this.#areSilent([thread], blockedMs))
     for (const thread of blocked) this.#send(thread, request).catch(() => {})
     const threads = this.threads.filter(thread => !blocked.includes(thread))
@@ -260,19 +276,21 @@ export class Close {
       this.#core.emit('log', { actor: 'shutdown', level: 'warn', text, data: undefined })
   }
   /** Logs what the shutdown has dropped, and records the actors with unhandled messages. Resolves with their number. */
-  async reportDropped(): Promise<number> {
+  async reportDroppedMessages(): Promise<number> {
     if (this.#ending.messages === 'drop') return 0
-    const threads = this.#responsive.filter(thread => !this.wasIdle || this.#finished.get(thread)?.hasDropped !== false)
+    const threads = this.#responsive.filter(
+      thread => !this.wasIdle || this.#finishReplyByThread.get(thread)?.hasDropped !== false,
+    )
     const givesUp: GivesUp = (waitedMs, waiting) =>
       this.#areSilent(waiting, Math.min(CUT_OFF_TIMEOUT_MS, this.#times.totalMs)) || waitedMs >= CUT_OFF_TIMEOUT_MS
-    if (this.#isUnsettled) await this.#ask(threads, { stage: 'flush', threads }, givesUp)
-    const answers = await this.#ask<Leftovers>(threads, { stage: 'dropped' }, givesUp)
-    logDropped(
+    if (this.#mayHaveMessagesInTransit) await this.#ask(threads, { stage: 'flush', threads }, givesUp)
+    const answers = await this.#ask<UnfinishedWorkReport>(threads, { stage: 'dropped' }, givesUp)
+    logDroppedWork(
       this.#core,
       'shutdown',
       [...answers.values()].flatMap(([dropped]) => dropped),
     )
-    if (answers.values().some(([, , hasCutTell]) => hasCutTell)) this.#ending.onWorkCut()
+    if (answers.values().some(([, , hasInterruptedTell]) => hasInterruptedTell)) this.#ending.onWorkCut()
     const unhandled = [...answers.values()].flatMap(([, actors]) => actors)
     const known = new Set(this.#ending.cutOff.map(({ actor }) => actor))
     for (const [cutOff] of unhandled) if (!known.has(cutOff.actor)) this.#ending.cutOff.push(cutOff)
@@ -294,7 +312,7 @@ export class Close {
   }
 
   /** Lets supervised goroutines finish their jobs while all actors still serve. Resolves with true if there were any. */
-  async finishJobs(limits: JobLimits): Promise<boolean> {
+  async finishJobs(limits: JobDeadlines): Promise<boolean> {
     const { until } = limits
     const { platform } = this.#core
     const { silenceMs } = this.#times
@@ -377,12 +395,13 @@ export class Close {
   /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
   async finish(): Promise<void> {
     for (let threads = this.threads; threads.length > 0; this.threads.push(...threads)) {
-      for (const [thread, finished] of await this.#finishOn(threads)) this.#finished.set(thread, finished)
+      for (const [thread, finished] of await this.#runFinishStageOn(threads))
+        this.#finishReplyByThread.set(thread, finished)
       // A spawn or a move during the close may have started a thread on demand.
       threads = this.#ending.threads().filter(thread => !this.threads.includes(thread))
     }
   }
-  #finishOn(threads: readonly number[]): Promise<Map<number, Finished>> {
+  #runFinishStageOn(threads: readonly number[]): Promise<Map<number, FinishStageReply>> {
     const graceMs = this.#times.turnsMs.close
     return this.#ask(threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
       const { totalMs, lastStallMs } = this.#times
@@ -417,7 +436,7 @@ export class Close {
   async closeResources(): Promise<void> {
     this.#ending.onActorsStopped?.()
     const withinMs = this.#times.resourcesMs
-    const threads = this.#responsive.filter(thread => this.#finished.get(thread)?.hasResources !== false)
+    const threads = this.#responsive.filter(thread => this.#finishReplyByThread.get(thread)?.hasResources !== false)
     await Promise.all([
       this.#ask(threads, { stage: 'resources', withinMs }, waitedMs => waitedMs >= withinMs + REPLY_MARGIN_MS),
       this.#core.offloads.closeResources(withinMs),

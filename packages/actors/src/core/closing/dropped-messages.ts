@@ -22,7 +22,7 @@ export class DroppedMessages {
   readonly #core: ClosingThread
   readonly #counts = new Map<string, DroppedWorkCounts[number]>()
   /** True if a shutdown has interrupted the handler of a tell that was sent before the shutdown. */
-  hasCutTell = false
+  hasInterruptedTell = false
 
   constructor(core: ClosingThread) {
     this.#core = core
@@ -42,7 +42,7 @@ export class DroppedMessages {
     const { extra, address } = cell
     extra?.owed?.onStopping()
     if (!this.#isCounted(cell) || !mustDrainBeforeStop(cell) || isRouter(cell) || managesOwnWork(cell)) return
-    if (this.#isClosing && extra?.owed?.hasRunningTell) this.hasCutTell = true
+    if (this.#isClosing && extra?.owed?.hasRunningTell) this.hasInterruptedTell = true
     for (const { method } of extra?.pipes?.values() ?? []) this.#add('pending pipe', describeHandler(address, method))
     for (const { head, method, after } of openTurns(cell))
       if ((head & ASKED) === 0 && after === undefined) this.#add('running turn', describeHandler(address, method.name))
@@ -63,7 +63,7 @@ export class DroppedMessages {
   }
   #add(kind: DroppedWorkCounts[number][0], where: string): void {
     if (this.#counts.size === 0 && !this.#isClosing)
-      void Promise.resolve().then(() => logDropped(this.#core, 'stop', this.take()))
+      void Promise.resolve().then(() => logDroppedWork(this.#core, 'stop', this.take()))
     const known = this.#counts.get(kind + where)
     if (known === undefined) this.#counts.set(kind + where, [kind, where, 1])
     else known[2]++
@@ -77,7 +77,7 @@ export class DroppedMessages {
 
 const describeHandler = ({ protocol }: Address, method: string): string => `${displayBehavior(protocol.name)}.${method}`
 
-export function logDropped(core: ClosingThread, end: 'stop' | 'shutdown', dropped: DroppedWorkCounts): void {
+export function logDroppedWork(core: ClosingThread, end: 'stop' | 'shutdown', dropped: DroppedWorkCounts): void {
   if (dropped.length === 0) return
   const kinds = Array.from(
     Map.groupBy(dropped, ([kind]) => kind),

@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - Only main threads take part, as only they have gateways.
-// - A node that is cut off gets a dismissal when it is back. One that joins gets those of the last KEEP_MS.
+// - A node that is cut off gets a dismissal when it is back. One that joins gets those of the last DISMISSAL_RETENTION_MS.
 // - One exchange with a node runs at a time. The dismissals that come meanwhile share the next one.
 // - If a node's callers cannot be sent or tested, all of those kinds are dismissed. Valid sessions survive that.
 import type { Identity } from '../actors/caller.ts'
@@ -12,7 +12,7 @@ import { supports } from '../peers/release.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
 
-export type CallerTest = (who: Identity) => boolean
+export type CallerPredicate = (who: Identity) => boolean
 /** An authenticated HTTP caller, with a string key that is equal for equal identities. */
 export type ListedCaller = [key: string, who: Identity]
 
@@ -20,19 +20,19 @@ export interface DismissingGateway {
   /** Lists the callers of these identity kinds with an open request or feed. Any the list may miss is dismissed. */
   listCallers(kinds: readonly string[]): Promise<ListedCaller[]>
   /** Makes the callers at this gateway for which `test` returns true authenticate again. */
-  dismissHere(test: (who: Identity, key: () => string) => boolean): void
+  dismissLocalCallers(test: (who: Identity, key: () => string) => boolean): void
 }
 
 /** What a gateway uses to dismiss callers. core/thread/standalone.ts implements it for a single process. */
 export interface ClusterDismissals {
   readonly gateways: Set<DismissingGateway>
   /** Makes matching callers authenticate again on all nodes. Resolves with the nodes that did not confirm in time. */
-  dismiss(kind: string, test: CallerTest): Promise<string[]>
+  dismiss(kind: string, test: CallerPredicate): Promise<string[]>
 }
 
 interface Dismissal {
   readonly kind: string
-  readonly test: CallerTest
+  readonly test: CallerPredicate
   readonly at: number
   /** For each node id whose exchange has ended: whether the node has confirmed the dismissal. */
   readonly outcomes: Map<string, boolean>
@@ -42,24 +42,24 @@ interface Dismissal {
 /** How long `api.dismiss` waits for the other nodes to confirm that they have dismissed their callers. */
 const CONFIRM_TIMEOUT_MS = 5_000
 /** How long a dismissal is kept for new nodes, which may serve callers before this one learns that they have joined. */
-const KEEP_MS = 30_000
+const DISMISSAL_RETENTION_MS = 30_000
 
-const takesDismissals = ({ release }: NodeInfo): boolean => supports(release, 'dismissals')
+const supportsDismissals = ({ release }: NodeInfo): boolean => supports(release, 'dismissals')
 
 export class DismissalExchange implements ClusterDismissals {
   readonly gateways = new Set<DismissingGateway>()
   readonly #core: ClusterThread
   readonly #recentDismissals = new Set<Dismissal>()
   /** The ids of the nodes with which dismissals are being exchanged. */
-  readonly #busy = new Set<string>()
+  readonly #nodesBeingSynced = new Set<string>()
 
   constructor(core: ClusterThread) {
     this.#core = core
   }
 
-  dismiss(kind: string, test: CallerTest): Promise<string[]> {
+  dismiss(kind: string, test: CallerPredicate): Promise<string[]> {
     const core = this.#core
-    for (const gateway of this.gateways) gateway.dismissHere(test)
+    for (const gateway of this.gateways) gateway.dismissLocalCallers(test)
     if (core.phase.isClosed) return Promise.resolve([])
     return new Promise(done => {
       const outcomes = new Map<string, boolean>()
@@ -78,21 +78,22 @@ export class DismissalExchange implements ClusterDismissals {
   /** Sends the recent dismissals to the nodes that lack them. Call it when the cluster's members have changed. */
   update(): void {
     if (this.#recentDismissals.size === 0) return
-    const nodes = this.#core.nodes.others.filter(node => node.release === 0 || takesDismissals(node))
-    const oldest = this.#core.platform.now() - KEEP_MS
+    const nodes = this.#core.nodes.others.filter(node => node.release === 0 || supportsDismissals(node))
+    const oldest = this.#core.platform.now() - DISMISSAL_RETENTION_MS
     for (const dismissal of this.#recentDismissals) {
       const open = nodes.filter(({ id }) => !dismissal.outcomes.has(id))
       if (open.length === 0) dismissal.resolve()
       if (open.length === 0 && dismissal.at < oldest) this.#recentDismissals.delete(dismissal)
     }
-    for (const { id } of nodes.filter(takesDismissals)) if (!this.#busy.has(id)) void this.#exchange(id)
+    for (const { id } of nodes.filter(supportsDismissals))
+      if (!this.#nodesBeingSynced.has(id)) void this.#syncDismissalsWith(id)
   }
-  async #exchange(id: string): Promise<void> {
+  async #syncDismissalsWith(id: string): Promise<void> {
     const due = [...this.#recentDismissals].filter(({ outcomes }) => !outcomes.has(id))
     if (due.length === 0) return
     const { calls, threadIds } = this.#core
     const kinds = [...new Set(due.map(({ kind }) => kind))]
-    this.#busy.add(id)
+    this.#nodesBeingSynced.add(id)
     const keys = await calls
       .ask(threadIds.number(`${id}/0`), 'listCallers', [kinds])
       .then(listed => (listed as ListedCaller[]).filter(([, who]) => due.some(({ test }) => test(who))))
@@ -102,7 +103,7 @@ export class DismissalExchange implements ClusterDismissals {
       calls.ask(threadIds.number(`${id}/0`), 'dismissCallers', [kinds, keys]),
     ])
     for (const { outcomes } of due) outcomes.set(id, status === 'fulfilled')
-    this.#busy.delete(id)
+    this.#nodesBeingSynced.delete(id)
     this.update()
   }
 
@@ -115,6 +116,6 @@ export class DismissalExchange implements ClusterDismissals {
   dismissCallers(kinds: readonly string[], keys: readonly string[] | undefined): void {
     const named = keys && new Set(keys)
     for (const gateway of this.gateways)
-      gateway.dismissHere((who, key) => kinds.includes(who['~identity']) && (named?.has(key()) ?? true))
+      gateway.dismissLocalCallers((who, key) => kinds.includes(who['~identity']) && (named?.has(key()) ?? true))
   }
 }

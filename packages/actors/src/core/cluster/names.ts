@@ -87,7 +87,7 @@ export class ClusterNames extends Names {
   override arriving(name: string, address: Address): void {
     const { calls, platform } = this.#core
     keepNameAtHub(this.#core, name, address)
-    if (this.isMain) this.arrivingBy(name, address, platform.now())
+    if (this.isMain) this.registerArrivingActor(name, address, platform.now())
     else calls.send(0, 'nameArriving', [name, refTo(address), platform.now()])
   }
   /** Updates a name after its actor has moved from another node to this thread, or from here to another node. */
@@ -181,7 +181,7 @@ export class ClusterNames extends Names {
       .call({ operation: 'release', args: [name, refTo(address)], here, isWanted })
       .then(ignore, ignore)
   }
-  arrivingBy(name: string, address: Address, at: number): void {
+  registerArrivingActor(name: string, address: Address, at: number): void {
     if (!this.isOutdated(address, at))
       this.local.set(address.id, { name, address, isGranted: false, since: at, isArriving: true })
   }

@@ -7,7 +7,7 @@ import { isStillRead } from '../channels/moves/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { cutGoroutine, cutLeftWork, cutTurns, overtimeMs, ownerOf, reportCut } from '../supervision/cuts.ts'
 import type { Round } from '../supervision/emptying.ts'
-import { awaitsTimer, warnOfDropped } from '../supervision/standing-work.ts'
+import { hasTimerDueSoon, warnOfDropped } from '../supervision/standing-work.ts'
 import { threadOf } from '../supervision/thread.ts'
 import { type RemainingKind, roleOf, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -89,7 +89,7 @@ export class RemainingWork {
     for (const cell of round.wait.concat(round['ask to end'], round.move)) {
       if (isAwaitedKey(cell, this.#order.cutAt)) yield 'service'
       // A transaction that has begun during the drain is awaited like a message.
-      if (isAtWork(cell) && !(this.#order.stage === 'leave' && awaitsShutdown(cell)))
+      if (isAtWork(cell) && !(this.#order.stage === 'leave' && isGoroutineEndedByShutdown(cell)))
         for (const kind of kindsOf(cell)) yield kind === 'transaction' ? 'service' : kind
     }
     if ([...asks].some(({ isRelay }) => isRelay)) yield 'service'
@@ -121,7 +121,7 @@ function followsMovedActor({ core, extra, parent }: Cell): boolean {
  * True for a goroutine whose actor is still on this node, as a pinned one is. Only the shutdown after the first drain of a
  * leave asks it to end, so that drain must not wait for it. The last drain does.
  */
-function awaitsShutdown(cell: Cell): boolean {
+function isGoroutineEndedByShutdown(cell: Cell): boolean {
   const run = cell.extra?.run
   if (run === undefined || run.successor !== undefined || (run.owner ?? cell.parent) === undefined) return false
   const { routes, directory } = threadOf(cell)
@@ -136,7 +136,7 @@ function isAwaitedKey(cell: Cell, until: number): boolean {
   if (roleOf(cell) !== 'pinned key') return false
   const { turn, mailbox, extra } = cell
   if (turn !== undefined || mailbox?.count || extra!.concurrentTurns?.size) return true
-  return awaitsTimer(cell, until)
+  return hasTimerDueSoon(cell, until)
 }
 
 /** True for the work of an actor that has moved, and of a proxy, which passes on the messages of others. */

@@ -15,7 +15,7 @@ import type { OrderBarriers } from './order-barriers.ts'
 import type { Stalls } from './stalls.ts'
 import type { Sites } from '../peers/sites.ts'
 
-type Base = FailoverThread & ClosingThread & NameThread
+type ClusterThreadBase = FailoverThread & ClosingThread & NameThread
 
 /** A thread of a node. It has installed core/thread/cluster-part.ts. */
 export type ClusterThread = JoinableThread & ClusterServices & { readonly core: ClusterThread }
@@ -31,13 +31,13 @@ export interface ClusterServices {
 }
 
 /** What the cluster's services need from the rest of the core. Every thread has it. */
-export interface JoinableThread extends Base {
+export interface JoinableThread extends ClusterThreadBase {
   readonly core: JoinableThread
-  readonly groups: Base['groups'] & { endSettled(force: boolean): void }
+  readonly groups: ClusterThreadBase['groups'] & { endSettled(force: boolean): void }
   readonly sites: Sites
   /** The cache of `systemOf`. */
   readonly systemAddresses: Map<number, Address>
-  readonly inbound: Base['inbound'] & {
+  readonly inbound: ClusterThreadBase['inbound'] & {
     receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
   }
   /** By topic: the tasks to run after the cluster has declared this node down. */
@@ -49,7 +49,7 @@ export interface JoinableThread extends Base {
   lostThread(thread: number, reason?: unknown, inOrder?: boolean): void
   /** Records the replacement of a lost thread; NOBODY if it has none. */
   setReplacement(lost: number, replacement: number): void
-  readonly calls: Base['calls'] & {
+  readonly calls: ClusterThreadBase['calls'] & {
     /** Resolves with undefined if the actor's node cannot answer. */
     lostTree(address: Address, why: string): Promise<Left[] | undefined>
     ask(thread: number, operation: ClusterRequest, args: unknown): Promise<unknown>

@@ -3,21 +3,21 @@
 import type { Cell } from '../turns/cell.ts'
 import { pipelines } from './pipelines.ts'
 import { RemoteStages } from './remote-stages.ts'
-import { GoroutineSpread } from './spread.ts'
-import { dismissReaders, type RunEnd } from './succession.ts'
+import { GoroutinePlacer } from './spread.ts'
+import { markReadersInterrupted, type GoroutineRunOutcome } from './succession.ts'
 import { GoroutineSupervisor } from './supervisor.ts'
 import type { GoroutineThread } from './thread.ts'
 
 export class Goroutines {
-  readonly spread: GoroutineSpread
+  readonly spread: GoroutinePlacer
   readonly remoteStages: RemoteStages
   readonly pipelines = pipelines
-  readonly dismissReaders = dismissReaders
+  readonly markReadersInterrupted = markReadersInterrupted
   /** The outcome of each supervised goroutine run, by its id, until its actor has received it (supervisor.ts). */
-  readonly unreportedRunOutcomes = new Map<string, Promise<RunEnd>>()
+  readonly unreportedRunOutcomes = new Map<string, Promise<GoroutineRunOutcome>>()
 
   constructor(core: GoroutineThread) {
-    this.spread = new GoroutineSpread(core)
+    this.spread = new GoroutinePlacer(core)
     this.remoteStages = new RemoteStages(core)
   }
   restoreSupervisor(cell: Cell, wire: unknown): void {

@@ -10,7 +10,7 @@
 // - A signal that only asks its goroutine to end does the same to the members, so that each can finish its job.
 import type { Address } from '../actors/address.ts'
 import { checkOptions } from '../../client/check-options.ts'
-import { failSenders, type GivenChannels } from '../channels/failed-senders.ts'
+import { reportGoroutineFailure, type SendableChannels } from '../channels/failed-senders.ts'
 import { refuseIfCancelled } from '../channels/waiter.ts'
 import { Aborted, ActorStopped, describeValue, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { checkOption } from '../option-checks.ts'
@@ -35,7 +35,7 @@ export interface GroupOptions {
 }
 
 /** The argument of `goAll`: the goroutines to start, or a function that creates one for each thread. */
-export type GroupCalls = Iterable<unknown> | ((index: number, count: number) => unknown)
+export type GoAllCalls = Iterable<unknown> | ((index: number, count: number) => unknown)
 
 /** The anchor never leaves its thread, so no other thread has to find its definition. */
 const ANCHOR = goroutineValue('troupe:goAll', 'goAll', ctx => {
@@ -53,7 +53,7 @@ interface Placement {
 }
 
 /** Runs the goroutines as a group, and resolves with their results. Throws InvalidCall or SystemClosed. */
-export function goAll(by: ScopeOwner, calls: GroupCalls, options: GroupOptions = {}): Promise<unknown[]> {
+export function goAll(by: ScopeOwner, calls: GoAllCalls, options: GroupOptions = {}): Promise<unknown[]> {
   if (typeof calls === 'function') {
     checkOptions('goAll with a function', options, ['signal'])
     const on = goroutineThreads(by)
@@ -93,7 +93,7 @@ class GoroutineGroup implements WaitNode {
   /** The goroutines that have yet to start. Undefined once there are none, or the group has failed. */
   #calls: Iterator<unknown> | undefined
   /** The running goroutines of this `goAll`, each with the channels on which it can send. */
-  readonly #running = new Map<Task, GivenChannels>()
+  readonly #running = new Map<Task, SendableChannels>()
   #hasAnchorEnded = false
   /** Set once the members are asked to end: the group's error, unless one of them fails for another reason. */
   #endRequest: Error | undefined = undefined
@@ -198,7 +198,7 @@ class GoroutineGroup implements WaitNode {
     if (error instanceof ActorStopped || error instanceof SystemClosed) return
     const { directory } = threadOf(this.#by)
     for (const [task, given] of this.#running)
-      if (task !== member) failSenders(given, directory.at(Task.addressOf(task)), error)
+      if (task !== member) reportGoroutineFailure(given, directory.at(Task.addressOf(task)), error)
   }
   #onMemberMadeWay(error: Error): void {
     this.#endRequest ??= error

@@ -3,7 +3,7 @@
 // Invariant: a wait without a signal never gets here. So stages that close their output, and read until their input is
 // closed, end by themselves, and Troupe infers nothing about them.
 import type { Address } from '../actors/address.ts'
-import { registerGoroutineSender, type GivenChannels, reportSenderStarted } from '../channels/failed-senders.ts'
+import { registerGoroutineSender, type SendableChannels, reportSenderStarted } from '../channels/failed-senders.ts'
 import { followProducer } from '../channels/moves/kept-senders.ts'
 import type { Cases, ChannelCase } from '../channels/select/cases.ts'
 import { rejectAsAborted, selectOnce } from '../channels/select/select.ts'
@@ -53,7 +53,7 @@ async function selectInPipeline(cases: Cases, stage: ChannelCase, signal: AbortS
 }
 
 /** Records a new goroutine as a pipeline stage, by the channels in its arguments. `isMember`: `goAll` started it. */
-export function followStage(
+export function trackPipelineStage(
   core: GoroutineThread,
   by: Cell | undefined,
   { started, streams, inputs, given }: StartedGoroutine,
@@ -79,13 +79,13 @@ export function followStage(
   }
 }
 /** Registers a new goroutine as a sender at its channels, even while it is still on its way to another thread. */
-function trackGoroutineSender(core: GoroutineThread, started: Started, given: GivenChannels): void {
+function trackGoroutineSender(core: GoroutineThread, started: Started, given: SendableChannels): void {
   // The address is read lazily, because reading it would place a deferred goroutine on a thread.
   const address = (): Address | undefined =>
     started instanceof DeferredStart && !started.isPlaced ? undefined : started.address
   const cell = address() && core.directory.at(started.address)
   reportSenderStarted(given)
-  if (cell !== undefined) return (cell.extra!.run as GoroutineRunner).takeSenders(given)
+  if (cell !== undefined) return (cell.extra!.run as GoroutineRunner).registerAsSender(given)
   const remove = registerGoroutineSender(given, started, 'elsewhere', () => address()?.id ?? '')
   started.outcome.then(remove, remove)
 }

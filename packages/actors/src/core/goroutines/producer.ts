@@ -213,7 +213,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
   const stream = output.stream!
   const isRunning = (): boolean => isAlive(cell) && runner.stopped === undefined
   const stop = (warning?: string): void => {
-    stream.afterSend = undefined
+    stream.stopProducerAfterSend = undefined
     if (!isRunning()) return
     if (warning !== undefined) cutGoroutine(cell, 'it has not ended on request', warning)
     else runner.cut(new WorkCut(`${cell.address.id} was asked to end`, { actor: cell.address.id, ran: 'unknown' }))
@@ -222,7 +222,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
   }
   // A first stage that never reads its signal must be stopped between two jobs: after a send, or while it awaits input.
   const ignoresRequest = (): boolean => !runner.hasSignal && !runner.awaitsGoroutines
-  stream.afterSend = sender => {
+  stream.stopProducerAfterSend = sender => {
     if (sender !== cell || !isRunning() || !ignoresRequest()) return
     runner.afterShields(stop)
     if (runner.stopped !== undefined) throw runner.stopped // its code must not go on to the next job

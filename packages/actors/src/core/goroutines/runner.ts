@@ -19,7 +19,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { Chan } from '../channels/channel.ts'
 import { runOf, type SignalledReceive, PIPELINE_SOURCE_STOP_TIMEOUT_MS } from './draining.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
-import { registerGoroutineSender, failSenders, type GivenChannels } from '../channels/failed-senders.ts'
+import { registerGoroutineSender, reportGoroutineFailure, type SendableChannels } from '../channels/failed-senders.ts'
 import { Wait } from '../channels/waiter.ts'
 import { isReaderLeft, reportedErrors, type Stream } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../closing/shutdown.ts'
@@ -139,7 +139,7 @@ export class GoroutineRunner {
   needsOvertime = false
   hasLostMember = false
   /** Called before a `for await` loop of the goroutine takes its next value from a channel. */
-  beforeLoopRound: ((chan: Chan) => void) | undefined = undefined
+  beforeLoopReceive: ((chan: Chan) => void) | undefined = undefined
   /** Set for a goroutine of `produce`. Such a goroutine takes a request to end only from this stream. */
   output: Stream | undefined = undefined
   /** The channels of the producers that this goroutine has started. Each stays listed unless its producer ends undisturbed. */
@@ -177,7 +177,7 @@ export class GoroutineRunner {
   #cancelStallReport: (() => void) | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
-  #sendableChannels: GivenChannels | undefined = undefined
+  #sendableChannels: SendableChannels | undefined = undefined
   #unregisterAsSender: (() => void) | undefined = undefined
   #endRequestedAt = 0
   #grace: Alarm | undefined = undefined
@@ -258,7 +258,7 @@ export class GoroutineRunner {
   }
 
   /** Counts the goroutine as a sender of the channels among its arguments, until it has ended. */
-  takeSenders(given: GivenChannels): void {
+  registerAsSender(given: SendableChannels): void {
     const { cell } = this
     given.delete(End.chanOf((cell.init as Channel[]).at(-1)!))
     if (given.size === 0) return
@@ -311,7 +311,8 @@ export class GoroutineRunner {
       this.#failCutStreams()
       producerDied(this.#senders!, error)
       const hasFailed = this.hasEndedByItself && !isReaderLeft(error) && !(error instanceof SystemClosed)
-      if (hasFailed && this.#sendableChannels !== undefined) failSenders(this.#sendableChannels, this.cell, error)
+      if (hasFailed && this.#sendableChannels !== undefined)
+        reportGoroutineFailure(this.#sendableChannels, this.cell, error)
     }
     this.#onBodyEnded(error, value)
   }
@@ -439,9 +440,9 @@ export class GoroutineRunner {
    */
   #terminateBetweenInputs(): void {
     const { cell } = this
-    if (this.beforeLoopRound !== undefined || !this.hasBegun) return
+    if (this.beforeLoopReceive !== undefined || !this.hasBegun) return
     const { inputs } = describeArguments(cell.core, [this.args, this.mailbox])
-    this.beforeLoopRound = chan => {
+    this.beforeLoopReceive = chan => {
       // Leave the service running if its input is closed or a `stopping` hook sent to it: it then returns by itself.
       if (!inputs.includes(chan) || chan.closed || this.#state.work !== 'open' || this.stopped !== undefined) return
       if (this.hasSignal || this.awaitsGoroutines || this.shields?.isOpen || !this.#hasTerminationDeadline) return
@@ -449,7 +450,7 @@ export class GoroutineRunner {
       requestStop(cell, false)
     }
     for (const wait of [...CancelScope.of(cell)])
-      if (wait instanceof Wait && wait.loops) this.beforeLoopRound(wait.chan)
+      if (wait instanceof Wait && wait.loops) this.beforeLoopReceive(wait.chan)
   }
   /** Notes that this producer, or a goroutine that it has started, loops over a channel with a signal. */
   onSignalledLoopStart(chan: Chan): void {

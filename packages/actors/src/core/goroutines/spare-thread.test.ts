@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Address } from '../actors/address.ts'
 import type { SpareThreadControl } from '../platform.ts'
-import { GoroutineSpread } from './spread.ts'
+import { GoroutinePlacer } from './spread.ts'
 import { DeferredStart } from './spare-thread.ts'
 import type { GoroutineThread } from './thread.ts'
 
@@ -20,7 +20,7 @@ function setUp(activityAt: (ms: number) => Activity, slicesPerMs = 0.5) {
   }
   const platform = { threads: 3, spareThread: control, now: () => now, current: (thread: number) => thread }
   const later = (_: number, run: () => void): number => timers.push(run)
-  const spread = new GoroutineSpread({ platform, later, phase: {} } as unknown as GoroutineThread)
+  const spread = new GoroutinePlacer({ platform, later, phase: {} } as unknown as GoroutineThread)
   const never = new Promise(() => {})
   spread.add(1, WORKER, never)
   /** Returns how long the start has waited. */

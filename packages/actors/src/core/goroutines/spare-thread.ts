@@ -8,7 +8,7 @@
 // - Watching threads that turn out to be idle takes at most a hundredth of the time, beyond a small allowance.
 import type { Address } from '../actors/address.ts'
 import type { SpareThreadControl } from '../platform.ts'
-import type { GoroutineSpread } from './spread.ts'
+import type { GoroutinePlacer } from './spread.ts'
 import type { GoroutineThread } from './thread.ts'
 
 export const SAMPLE_INTERVAL_MS = 1
@@ -70,7 +70,7 @@ export class DeferredStart implements Started {
 
 export class SpareThread {
   readonly #core: GoroutineThread
-  readonly #spread: GoroutineSpread
+  readonly #spread: GoroutinePlacer
   #deferred: DeferredStart[] = []
   #isWatching = false
   /** One bit for each of the last samples, set if all threads were busy. */
@@ -84,7 +84,7 @@ export class SpareThread {
   /** The time until which the idle samples so far would forbid deferrals, without the allowance. */
   #pausedUntil = 0
 
-  constructor(core: GoroutineThread, spread: GoroutineSpread) {
+  constructor(core: GoroutineThread, spread: GoroutinePlacer) {
     this.#core = core
     this.#spread = spread
   }

@@ -9,25 +9,25 @@ import { StagePlacement } from './stage-placement.ts'
 import type { GoroutineThread } from './thread.ts'
 
 /** For this long, placement counts a new goroutine as load, as its thread may not be reported as busy yet. */
-const STARTING_MS = 100
+const NEW_GOROUTINE_COUNTS_BUSY_MS = 100
 /** The extra weight of a goroutine of the same definition, so that equal workers are spread over different threads. */
-const TWIN_WEIGHT = 2
+const SAME_DEFINITION_LOAD_WEIGHT = 2
 
 /** Counts the running goroutines that were placed on one thread. */
-class Placed {
+class ThreadGoroutineLoad {
   count = 0
   readonly countByProtocol = new Map<number, number>()
   /** The goroutines that have recently started on this thread, oldest first. */
   readonly starting = new Set<{ readonly at: number }>()
 
   /** Counts the goroutines that a new one of this definition would compete with, even if they do no work now. */
-  rivalsOf(protocol: number, now: number): number {
+  countCompetingGoroutines(protocol: number, now: number): number {
     const { starting, countByProtocol } = this
     for (const start of starting) {
-      if (now - start.at < STARTING_MS) break
+      if (now - start.at < NEW_GOROUTINE_COUNTS_BUSY_MS) break
       starting.delete(start)
     }
-    return Math.max(starting.size, TWIN_WEIGHT * (countByProtocol.get(protocol) ?? 0))
+    return Math.max(starting.size, SAME_DEFINITION_LOAD_WEIGHT * (countByProtocol.get(protocol) ?? 0))
   }
   add(protocol: number, change: number): void {
     this.count += change
@@ -35,11 +35,11 @@ class Placed {
   }
 }
 
-export class GoroutineSpread {
+export class GoroutinePlacer {
   readonly spare: SpareThread
   readonly stages: StagePlacement
   readonly #core: GoroutineThread
-  readonly #placed: (Placed | undefined)[] = []
+  readonly #loadByThread: (ThreadGoroutineLoad | undefined)[] = []
 
   constructor(core: GoroutineThread) {
     this.#core = core
@@ -52,8 +52,8 @@ export class GoroutineSpread {
     const { platform } = this.#core
     const now = platform.now()
     return platform.chooseThread(undefined, thread => {
-      const placed = (this.#placed[thread] ??= new Placed())
-      const rivals = placed.rivalsOf(protocol, now)
+      const placed = (this.#loadByThread[thread] ??= new ThreadGoroutineLoad())
+      const rivals = placed.countCompetingGoroutines(protocol, now)
       // A thread may be busy for only a moment, so being busy counts as half a competing goroutine.
       const work = platform.threadStatus?.(thread) === 'busy' ? 0.5 : 0
       const tieBreak = placed.count + (thread === preferred ? 0 : 0.5)
@@ -64,19 +64,19 @@ export class GoroutineSpread {
   /** True if the thread is busy, or runs goroutines that would compete with a new one of this definition. */
   isContended(thread: number, protocol: number): boolean {
     const { platform } = this.#core
-    const placed = this.#placed[thread]
+    const placed = this.#loadByThread[thread]
     if (placed === undefined || placed.count === 0) return false
-    return placed.rivalsOf(protocol, platform.now()) > 0 || platform.threadStatus?.(thread) === 'busy'
+    return placed.countCompetingGoroutines(protocol, platform.now()) > 0 || platform.threadStatus?.(thread) === 'busy'
   }
   /** True if a goroutine of this definition runs, or is about to as a stage. */
   isRunning(protocol: number): boolean {
     if (this.stages.deferred.values().some(stage => stage.protocol === protocol)) return true
-    return this.#placed.some(placed => (placed?.countByProtocol.get(protocol) ?? 0) > 0)
+    return this.#loadByThread.some(placed => (placed?.countByProtocol.get(protocol) ?? 0) > 0)
   }
 
   /** Counts a goroutine on its thread until it has ended. */
   add(thread: number, protocol: number, ended: Promise<unknown>): void {
-    const placed = (this.#placed[thread] ??= new Placed())
+    const placed = (this.#loadByThread[thread] ??= new ThreadGoroutineLoad())
     const start = { at: this.#core.platform.now() }
     const remove = (): void => {
       placed.add(protocol, -1)

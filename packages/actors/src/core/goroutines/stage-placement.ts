@@ -5,7 +5,7 @@
 // - A stage shares its partner's thread, unless that thread has been measured to compute for a value.
 // - A further worker, which has the definition and the channel of a running goroutine, is no stage.
 import type { Chan } from '../channels/channel.ts'
-import { End, sidesOf } from '../channels/ends.ts'
+import { End, directionFlagsOf } from '../channels/ends.ts'
 import { BOTH_SIDES } from '../channels/way.ts'
 import type { Waiter } from '../channels/waiter.ts'
 import { DeferredStart, IDLE_SAMPLES, MAX_SAMPLES, SAMPLE_INTERVAL_MS, type Started } from './spare-thread.ts'
@@ -124,7 +124,8 @@ export function channelsIn(args: readonly unknown[]): Map<Chan, number> {
   const channels = new Map<Chan, number>()
   const values = [...args]
   for (const value of values) {
-    if (value instanceof End) channels.set(End.chanOf(value), (channels.get(End.chanOf(value)) ?? 0) | sidesOf(value))
+    if (value instanceof End)
+      channels.set(End.chanOf(value), (channels.get(End.chanOf(value)) ?? 0) | directionFlagsOf(value))
     for (const key of keysOf(value)) {
       if (values.length >= MAX_SEARCHED_VALUES) break
       values.push(Object.getOwnPropertyDescriptor(value, key)?.value)

@@ -20,9 +20,9 @@ import { type GoroutineThread, threadOf } from './thread.ts'
  * What the caller wants of a goroutine, in the words of the wire. `await`: only its outcome. `adopt`: that it ends, as its
  * actor now runs on the caller's thread. `replace`: that it ends in time, or else is cut.
  */
-export type RunEndWish = 'adopt' | 'replace' | 'await'
+export type RunEndRequest = 'adopt' | 'replace' | 'await'
 /** How a goroutine's run has ended. `superseded`: its actor moved again. `ended`: unfinished, so it must run again. */
-export type RunEnd = 'superseded' | 'ended' | ['value', unknown] | ['error', TroupeError]
+export type GoroutineRunOutcome = 'superseded' | 'ended' | ['value', unknown] | ['error', TroupeError]
 
 const REPLACED_STOP_REASON = 'its work goes on elsewhere, or with newer code'
 
@@ -30,7 +30,7 @@ const REPLACED_STOP_REASON = 'its work goes on elsewhere, or with newer code'
  * Called when an actor that is not running sends on a channel or closes it. Before a move, that is how a `stopping`
  * hook or an abort listener tells a goroutine to return, which then has not completed its work.
  */
-export function dismissReaders(cell: Cell, chan: Chan): void {
+export function markReadersInterrupted(cell: Cell, chan: Chan): void {
   if ((cell.extra?.origins ?? cell.extra?.supervisor) === undefined) return
   if (cell.status !== 'leaving' && cell.turn?.method.name !== 'stopping') return
   for (const goroutine of startedGoroutines(cell)) threadOf(cell).calls.markUnfinished(goroutine, channelIdOf(chan))
@@ -49,17 +49,17 @@ function channelIdOf(chan: Chan): string {
 // ── on the goroutine's own thread ──────────────────────────────────────────────────────────────────────────────
 
 /** Resolves with the goroutine's outcome once it has ended. `from` is the thread of the actor that supervises it. */
-export function answerRunEnd(
+export function handleRunEndRequest(
   core: GoroutineThread,
   address: Address,
-  wish: RunEndWish,
+  wish: RunEndRequest,
   from: number,
-): RunEnd | Promise<RunEnd> {
+): GoroutineRunOutcome | Promise<GoroutineRunOutcome> {
   const cell = core.directory.at(core.routes.of(address))
   const runner = cell?.extra?.run as GoroutineRunner | undefined
   if (cell === undefined || runner === undefined)
     return core.goroutines.unreportedRunOutcomes.get(address.id) ?? 'ended'
-  const { promise, resolve } = Promise.withResolvers<RunEnd>()
+  const { promise, resolve } = Promise.withResolvers<GoroutineRunOutcome>()
   void awaitRunOutcome(runner).then(resolve)
   if (wish === 'await') return promise
   // The request is repeated after any thread is lost, so only one from another thread supersedes the earlier request.
@@ -82,7 +82,7 @@ function endRunByDeadline({ cell, ended, needsOvertime }: GoroutineRunner): void
 }
 
 /** Resolves with a goroutine's outcome. If another run must continue its work, its sends have arrived by then. */
-export async function awaitRunOutcome(runner: GoroutineRunner): Promise<RunEnd> {
+export async function awaitRunOutcome(runner: GoroutineRunner): Promise<GoroutineRunOutcome> {
   const [end] = await Promise.allSettled([runner.ended])
   if (runner.hasEndedByItself)
     return end.status === 'fulfilled' ? ['value', end.value] : ['error', end.reason as TroupeError]

@@ -15,7 +15,7 @@ import { ownerOf } from '../supervision/cuts.ts'
 import { isAlive } from '../supervision/stop.ts'
 import type { Cell } from '../turns/cell.ts'
 import { isInStartedHook } from '../turns/turn.ts'
-import type { RunEnd } from './succession.ts'
+import type { GoroutineRunOutcome } from './succession.ts'
 import {
   fileOf,
   type GoroutineKind,
@@ -35,7 +35,10 @@ import { watchForCycle } from './task-cycle.ts'
 import { type GoroutineThread, threadOf } from './thread.ts'
 import type { ScopeOwner } from '../turns/scope-owner.ts'
 
-export type SupervisorRequest = ['go', GoroutineSpec] | ['ended', run: string, RunEnd] | ['await' | 'stop' | 'mailbox']
+export type SupervisorRequest =
+  | ['go', GoroutineSpec]
+  | ['ended', run: string, GoroutineRunOutcome]
+  | ['await' | 'stop' | 'mailbox']
 
 const NEEDS_ACTOR =
   'go: a goroutine with a localName belongs to an actor; call ctx.go in a behavior, or in its goroutines'

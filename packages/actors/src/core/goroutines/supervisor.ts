@@ -13,8 +13,8 @@ import { findSourceToHost } from '../behaviors/by-name.ts'
 import { allDefined, type BehaviorValue, body, source } from '../behaviors/definition.ts'
 import { withoutQuery } from '../behaviors/evaluations.ts'
 import type { Chan } from '../channels/channel.ts'
-import { addGiven, type Channel, End, Sender } from '../channels/ends.ts'
-import { registerGoroutineSender, type GivenChannels } from '../channels/failed-senders.ts'
+import { addSendableChannel, type Channel, End, Sender } from '../channels/ends.ts'
+import { registerGoroutineSender, type SendableChannels } from '../channels/failed-senders.ts'
 import { failIfAbandoned } from '../channels/moves/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
@@ -23,7 +23,7 @@ import { isWanted } from '../closing/recalled-services.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
-import { type RunEnd, awaitRunOutcome } from './succession.ts'
+import { type GoroutineRunOutcome, awaitRunOutcome } from './succession.ts'
 import type { GoroutineRunner } from './runner.ts'
 import type { GoroutineValue } from './goroutine.ts'
 import { closeMailbox, newMailbox, reasonOf, reportUnobserved } from './task.ts'
@@ -115,8 +115,8 @@ export class SupervisedEntry {
   }
   /** Registers the goroutine as a sender of the channels in its arguments, even while queued or awaiting a restart. */
   registerAsChannelSender(): void {
-    const given: GivenChannels = new Map()
-    for (const object of objectsIn(this.data.spec![1])) addGiven(given, object)
+    const given: SendableChannels = new Map()
+    for (const object of objectsIn(this.data.spec![1])) addSendableChannel(given, object)
     this.removeSender?.()
     this.removeSender = registerGoroutineSender(given, this, 'supervised')
   }
@@ -360,7 +360,7 @@ export class GoroutineSupervisor {
       reportIfQueued(this.#cell.address, name, runner.cell.address.protocol.name)
     goroutines.unreportedRunOutcomes.delete(id)
   }
-  onRunEnded(name: string, runId: string, answer: RunEnd): void {
+  onRunEnded(name: string, runId: string, answer: GoroutineRunOutcome): void {
     const entry = this.entries.get(name)
     if (entry?.data.run?.id !== runId || answer === 'superseded') return
     const [cell, core, { data }] = [this.#cell, this.#core, entry]

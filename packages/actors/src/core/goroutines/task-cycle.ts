@@ -29,7 +29,7 @@ interface GoroutineWait {
   /** The turn that has last been given the promise. */
   turn: Chain | undefined
   /** True once this wait has caused a deadlock, and an ask of the actor being stopped was failed to break it. */
-  isCycle?: boolean
+  hasDetectedAskCycle?: boolean
 }
 
 /** A promise for the end of goroutines. It notices that code awaits it as a TaskWait does (task-wait.ts). */
@@ -86,11 +86,11 @@ function watch(wait: GoroutineWait): (() => void) | undefined {
   if (turn === undefined || cell.openTurn(turn.turn)?.hasPiped !== false) return undefined
   const shared = watches.get(turn) ?? { waits: new Set() }
   const checkLater = (checksLeft: number): void => {
-    const isCycle = shared.waits.values().some(one => one.isCycle)
-    shared.clearTimer = cell.core.later(isCycle ? CYCLE_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS, () => {
+    const hasDetectedAskCycle = shared.waits.values().some(one => one.hasDetectedAskCycle)
+    shared.clearTimer = cell.core.later(hasDetectedAskCycle ? CYCLE_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS, () => {
       if (checksLeft === 0 || cell.openTurn(turn.turn) === undefined) return
       reportBlockedAsks(cell, turn, shared.waits)
-      checkLater(isCycle ? checksLeft : checksLeft - 1)
+      checkLater(hasDetectedAskCycle ? checksLeft : checksLeft - 1)
     })
   }
   if (shared.waits.size === 0) checkLater(MAX_CHECKS)
@@ -110,10 +110,10 @@ function reportBlockedAsks(cell: Cell, { method }: Chain, waits: Set<GoroutineWa
     const goroutine = waitersOf(cell, ask).find(({ id }) => calls.has(id))
     if (goroutine === undefined) return false
     const [wait, actor] = [calls.get(goroutine.id)!, cell.address.id]
-    if (ask.startedAt > blockedSince && !wait.isCycle) return false
+    if (ask.startedAt > blockedSince && !wait.hasDetectedAskCycle) return false
     const { call } = wait
-    wait.isCycle = call === 'stop()'
-    const kind = wait.isCycle ? 'actor' : 'goroutine'
+    wait.hasDetectedAskCycle = call === 'stop()'
+    const kind = wait.hasDetectedAskCycle ? 'actor' : 'goroutine'
     const cycle = `'${method}' awaits ${call}, while the ${kind} '${goroutine.protocol.name}' asks the same actor`
     const text = `a cycle of waits: ${cycle}; use ctx.pipe instead of await, or let the ${kind} tell`
     if (call === 'stop()' || call === 'task.stop()') ask.fail(new AskCycle(`${inMessage(actor)}: ${text}`, { actor }))

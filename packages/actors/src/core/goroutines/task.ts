@@ -9,8 +9,8 @@ import type { Address } from '../actors/address.ts'
 import { fromRefusal } from '../values/declared-refusals.ts'
 import { recordUnnamedGoroutine } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
-import { Channel, collectChannels } from '../channels/ends.ts'
-import type { GivenChannels } from '../channels/failed-senders.ts'
+import { Channel, collectArgumentChannels } from '../channels/ends.ts'
+import type { SendableChannels } from '../channels/failed-senders.ts'
 import { type Outcome, reportedErrors } from '../channels/stream.ts'
 import {
   ActorFault,
@@ -128,7 +128,7 @@ export function keptArguments(
   { goroutine, args }: GoroutineCall,
   to: Cell | undefined,
 ): unknown[] {
-  const [copies, { inputs }] = collectChannels(
+  const [copies, { inputs }] = collectArgumentChannels(
     () => core.copyFor(args, to, `${goroutine.name}: arguments`) as unknown[],
   )
   for (const { stream } of inputs) stream!.handOn(true)
@@ -175,7 +175,7 @@ export function go(
   what: unknown,
   rest: readonly unknown[],
   anchor?: Address,
-): { task: Task; ended: Promise<unknown>; given: GivenChannels } {
+): { task: Task; ended: Promise<unknown>; given: SendableChannels } {
   const core = threadOf(by)
   const { cell } = by
   const call = parseGoArguments(what, rest)

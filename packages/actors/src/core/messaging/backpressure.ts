@@ -87,7 +87,7 @@ export class Backpressure {
     return failures.makeThrottled(() => new MailboxFull(`${inMessage(actor, handler)}: ${MAILBOX_FULL_ADVICE}`, about))
   }
   /** Resolves when backpressure no longer refuses messages for the actor. */
-  async untilRoom(to: Address, owner: LiveActor | undefined, key: string | undefined): Promise<void> {
+  async waitUntilAccepting(to: Address, owner: LiveActor | undefined, key: string | undefined): Promise<void> {
     const core = this.#core
     while (
       this.#mustRefuseMessage(core.routes.of(to), key, owner, READY_WAITS_AT_BUDGET_SHARE) &&

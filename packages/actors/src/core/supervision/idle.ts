@@ -16,7 +16,7 @@ import { UserTimer } from '../turns/self-calls.ts'
 import type { Turn } from '../turns/turn.ts'
 import { threadOf } from './thread.ts'
 import { hasWorkUnderWay } from '../turns/work/under-way.ts'
-import { awaitsTimer, hasTimerOrSubscriptionFromMessage, warnOfDropped } from './standing-work.ts'
+import { hasTimerDueSoon, hasTimerOrSubscriptionFromMessage, warnOfDropped } from './standing-work.ts'
 import { isStartedGoroutine, startedGoroutines } from './started-goroutines.ts'
 
 export const WAS_IDLE = 'it was idle'
@@ -63,7 +63,7 @@ function hasOwnWork(cell: Cell, asking: Turn | undefined): boolean {
   if ([turn, ...(extra?.concurrentTurns ?? [])].some(open => open !== undefined && open !== asking && !isOwnCall(open)))
     return true
   if (extra === undefined) return false
-  if (extra.run !== undefined || extra.interleavedQueue?.count || awaitsTimer(cell)) return true
+  if (extra.run !== undefined || extra.interleavedQueue?.count || hasTimerDueSoon(cell)) return true
   if (extra.feed?.hasListeners === true || extra.transactions?.hasWork === true) return true
   if (extra.timers?.size && grantsLeases(cell.address.protocol)) return true
   const isResult = (argument: unknown): boolean => !(argument instanceof UserTimer)

@@ -17,7 +17,7 @@ export const STALL_TIMEOUT_MS = 10_000
 export const FOLLOW_UP_MESSAGES_WAIT_MS = 5_000
 
 /** What `ref.stop()` waits for at each actor of a tree: that its queued messages are handled, or that it is idle. */
-export type TreeWait = 'handled' | 'idle'
+export type TreeDrainCondition = 'handled' | 'idle'
 
 /** Lists an actor and its local descendants, parents first. It is iterative, as a tree may be deeper than the stack. */
 export function actorAndDescendants(top: Cell): Cell[] {
@@ -50,7 +50,7 @@ export async function drainActorTree(top: Cell): Promise<void> {
 }
 
 /** Waits for an actor and its descendants, level by level. Resolves with the number of turns that they have started. */
-export async function passOver(top: Cell, wait: TreeWait): Promise<number> {
+export async function passOver(top: Cell, wait: TreeDrainCondition): Promise<number> {
   const { calls } = threadOf(top)
   const away: Promise<number>[] = []
   let turns = 0

@@ -227,7 +227,7 @@ function stopChildren(cell: Cell, then: () => void): void {
   const isOwn =
     (extra.stop?.isOwn === true && !managesOwnWork(cell)) || extra.transactions?.hasWorkForNextActivation === true
   const drains = (child: Address): boolean =>
-    isOwn || (extra.stop?.drains === true && !threadOf(cell).calls.canPassOver(child))
+    isOwn || (extra.stop?.drains === true && !threadOf(cell).calls.canAwaitActorTree(child))
   for (const child of children) requestStop(child, isOwn, childStopped)
   for (const child of away) core.stop(child, drains(child)).then(childStopped, childStopped)
 }

@@ -12,7 +12,7 @@ export function reportUnhandledRejection(core: SupervisionThread, reason: unknow
 }
 
 /** Returns the listener for a thread's uncaught exceptions. */
-export function exceptionReporter(core: SupervisionThread): (error: unknown) => void {
+export function createExceptionReporter(core: SupervisionThread): (error: unknown) => void {
   let count = 0
   const endSecond = (): void => {
     const omitted = count - MAX_EXCEPTIONS_PER_SECOND

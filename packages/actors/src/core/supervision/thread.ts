@@ -10,7 +10,7 @@ import type { Ended } from '../turns/self-calls.ts'
 import type { Replacements } from '../peers/replacements.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import type { Cut } from './cuts.ts'
-import type { TreeWait } from './orderly-stop.ts'
+import type { TreeDrainCondition } from './orderly-stop.ts'
 
 export interface SupervisionThread extends ChannelThread {
   readonly core: SupervisionThread
@@ -125,8 +125,8 @@ interface SupervisionCalls {
   /** Returns those of the ask numbers that still wait for a reply on the asking thread. Used by idle checks. */
   openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]>
   /** Waits for the messages of an actor and its descendants (orderly-stop.ts), unless its node is too old for that. */
-  passOver(address: Address, wait: TreeWait): Promise<number>
-  canPassOver(address: Address): boolean
+  passOver(address: Address, wait: TreeDrainCondition): Promise<number>
+  canAwaitActorTree(address: Address): boolean
   /**
    * Rechecks a parent and child on different threads after a loss. `parented` makes the parent forget a child that has
    * ended. `orphaned` stops a child whose parent has ended.

@@ -39,7 +39,7 @@ export type CallSchema =
   | (() => CallSchema)
 
 /** The services of the receiving thread that the handlers of internal RPCs between threads may use. */
-export interface CalledThread extends WholeThread {
+export interface ControlCallThread extends WholeThread {
   /** This thread's client of the store of persistent actors (store/client.ts), once an actor has needed it. */
   readonly storeClient: { close(ms: number): Promise<number> } | undefined
   /** The indexes of the persistent groups that were spawned on this thread (persistent/indexes/group-index.ts). */
@@ -53,13 +53,13 @@ export interface CalledThread extends WholeThread {
 }
 
 /** An internal RPC between threads, with the schema that validates its arguments if other nodes may send it. */
-export interface CoreCall<Thread = CalledThread> extends SystemCall<Thread> {
+export interface CoreCall<Thread = ControlCallThread> extends SystemCall<Thread> {
   readonly schema: CallSchema | undefined
 }
 type Run<Args, Thread> = (core: Thread, args: Args, from: number) => unknown
 
 /** Defines a call that any thread of any node may make. Only the first `least` arguments are required. */
-export function byAll<Args, Thread = CalledThread>(
+export function byAll<Args, Thread = ControlCallThread>(
   items: readonly CallSchema[],
   run: Run<Args, Thread>,
   least = items.length,
@@ -69,17 +69,19 @@ export function byAll<Args, Thread = CalledThread>(
 /** Marks a call whose reply reports an actor's end, and so must not overtake the messages that the actor has sent. */
 export const endingCall = (call: CoreCall): CoreCall => ({ ...call, repliesInOrder: true })
 /** Defines a call that only threads of this node may make. */
-export function byNode<Args, Thread = CalledThread>(run: Run<Args, Thread>): CoreCall<Thread> {
+export function byNode<Args, Thread = ControlCallThread>(run: Run<Args, Thread>): CoreCall<Thread> {
   return { by: 'node', schema: undefined, run }
 }
 /** Defines an internal RPC that only this process's hub (its networking thread) may send. */
-export function byHub<Args, Thread = CalledThread>(run: Run<Args, Thread>): CoreCall<Thread> {
+export function byHub<Args, Thread = ControlCallThread>(run: Run<Args, Thread>): CoreCall<Thread> {
   return { by: 'hub', schema: undefined, run }
 }
 
 /** Returns the cell of the actor that a call has been routed to, or undefined if the actor has ended. */
-export const cellOf = (core: Pick<CalledThread, 'directory' | 'routes'>, { address }: ActorRef): Cell | undefined =>
-  core.directory.at(core.routes.of(address))
+export const cellOf = (
+  core: Pick<ControlCallThread, 'directory' | 'routes'>,
+  { address }: ActorRef,
+): Cell | undefined => core.directory.at(core.routes.of(address))
 
 const items = (...schemas: CallSchema[]): CallSchema => ({ items: schemas })
 export const list = (schema: CallSchema): CallSchema => ({ list: schema })

@@ -57,7 +57,7 @@ export function noNodes(core: JoinableThread): ClusterView['nodes'] {
     dismissals: {
       gateways,
       dismiss(_kind, test) {
-        for (const gateway of gateways) gateway.dismissHere(test)
+        for (const gateway of gateways) gateway.dismissLocalCallers(test)
         return Promise.resolve([])
       },
     },

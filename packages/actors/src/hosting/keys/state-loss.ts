@@ -5,13 +5,13 @@ import type { AnyRef } from '../../api/ref.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { supports } from '../../core/peers/release.ts'
-import { spawnedAfterLoss } from '../../core/supervision/lifecycle.ts'
+import { actorsSpawnedAfterShardLoss } from '../../core/supervision/lifecycle.ts'
 import { emitShardLost, type LostShard } from '../../core/thread/calls/thread-calls.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
 
 /** Returns a lock server's key or registered name. Undefined if it has neither, or if its leases are stored durably. */
-function nameOf({ extra }: Cell): string | undefined {
+function leaseServerNameOf({ extra }: Cell): string | undefined {
   if (extra === undefined || extra.recorded !== undefined || extra.transactions !== undefined) return undefined
   return extra.as?.id ?? extra.name
 }
@@ -19,7 +19,7 @@ function nameOf({ extra }: Cell): string | undefined {
 /** Returns for how many ms the leases of a lock server's predecessors may last. `longest` is its own longest lease. */
 export function earlierLeases(ctx: Sends, longest: number): number | Promise<number> {
   const { core, cell } = receiver(ctx)
-  const name = nameOf(cell!)
+  const name = leaseServerNameOf(cell!)
   if (name === undefined) return 0
   const lostMs = cell!.extra!.as === undefined ? 0 : core.takeover.lastLossAt + longest - core.platform.now()
   const args = [name, cell!.address.id, longest] as const
@@ -30,7 +30,7 @@ export function earlierLeases(ctx: Sends, longest: number): number | Promise<num
 /** Tells all nodes that a lock server grants leases of up to `ms`, or has ended with leases that last for `ms`. */
 export function reportLeases(ctx: Sends, ms: number, hasEnded: boolean): void {
   const { core, cell } = receiver(ctx)
-  const name = nameOf(cell!)
+  const name = leaseServerNameOf(cell!)
   if (name !== undefined && (cell!.extra!.as === undefined || (hasEnded && ms > 0)))
     core.leaseServers.report(name, cell!.address.id, ms, hasEnded)
 }
@@ -42,7 +42,7 @@ export function isPersistent(ref: AnyRef): boolean {
 
 /** Makes a newly spawned local child get the reason `'shardLost'` in its `started` hook. */
 export function markSpawnedAfterLoss(ctx: Sends, child: AnyRef): void {
-  spawnedAfterLoss.add(receiver(ctx).core.directory.at((child as unknown as ActorRef).address)!)
+  actorsSpawnedAfterShardLoss.add(receiver(ctx).core.directory.at((child as unknown as ActorRef).address)!)
 }
 /** Emits `shardLost` on the first node that listens, trying this one first. Resolves with false if none does. */
 export async function announceLostShard(ctx: Sends, ...lost: LostShard): Promise<boolean> {

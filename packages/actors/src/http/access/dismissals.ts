@@ -4,18 +4,18 @@
 // - A request is dismissed only by a call that names its caller, and that came after its `identify` began.
 // - The dismissals form a list from older to newer. So one is garbage once no request that began before it is left.
 import type { Identity } from '../../api/identity.ts'
-import type { CallerTest, ListedCaller } from '../../core/cluster/dismissals.ts'
+import type { CallerPredicate, ListedCaller } from '../../core/cluster/dismissals.ts'
 import { Denied } from '../problem.ts'
 import { keyOf } from '../values.ts'
 import { shortKey } from './limits.ts'
 
-export type { CallerTest }
+export type { CallerPredicate }
 
 /** Returns the short string by which nodes identify an authenticated caller to each other. */
 export const callerKeyOf = (who: Identity): string => shortKey(keyOf(who))
 
 interface Link {
-  next?: Link & { readonly test: CallerTest }
+  next?: Link & { readonly test: CallerPredicate }
 }
 
 export class Dismissals {
@@ -24,7 +24,7 @@ export class Dismissals {
   /** For each caller in the latest listing: the number of the first listing from which it has been in every one. */
   #firstListingByCaller = new Map<string, number>()
 
-  add(test: CallerTest): void {
+  add(test: CallerPredicate): void {
     this.#latest.next = { test }
     this.#latest = this.#latest.next
   }
@@ -32,10 +32,10 @@ export class Dismissals {
    * Lists the callers of these kinds for a dismissal on another node. `visit` passes all known callers to its argument.
    * A request that has begun before, and whose caller shows only later, counts as dismissed.
    */
-  async list(kinds: readonly string[], visit: (note: CallerTest) => Promise<void>): Promise<ListedCaller[]> {
+  async list(kinds: readonly string[], visit: (note: CallerPredicate) => Promise<void>): Promise<ListedCaller[]> {
     const callers = new Map<string, Identity>()
-    const isOfKind: CallerTest = who => kinds.includes(who['~identity'])
-    let test: CallerTest = who => {
+    const isOfKind: CallerPredicate = who => kinds.includes(who['~identity'])
+    let test: CallerPredicate = who => {
       callers.set(callerKeyOf(who), who)
       return false
     }

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Left } from '../../core/closing/unmoved-actors.ts'
 import { dataPath } from '../../disk/data-path.ts'
-import { gapsOf } from '../../hosting/backup.ts'
+import { describeBackupGaps } from '../../hosting/backup.ts'
 import type { MembersWire } from '../../runtime/hub/inspection.ts'
 import { Endpoint } from '../../runtime/inspection/endpoint.ts'
 import { type ActionResult, type Done, InspectError } from '../api.ts'
@@ -133,6 +133,6 @@ export async function backup(cluster: Cluster, folder: string, partial = false):
     { folder, partial },
     BACKUP_TIMEOUT_MS,
   )
-  const notes = gapsOf(saved).map(gap => `It ${gap}.`)
+  const notes = describeBackupGaps(saved).map(gap => `It ${gap}.`)
   return { message: [`The backup is in ${dataPath('backup:', folder)}, on node ${cluster.node}.`, ...notes].join(' ') }
 }

@@ -26,7 +26,7 @@ export function isNamedArray(entries: readonly unknown[]): boolean {
  * True if an ENTRIES mark encodes an object without a prototype. Such a mark is empty, or starts with a copy of its first
  * key as an ODD_STRING, whose value the real one overwrites. So 0.8.0 reads an ordinary object with the same content.
  */
-export function isBareObject(entries: readonly unknown[]): boolean {
+export function isNullPrototypeObject(entries: readonly unknown[]): boolean {
   return (
     entries.length === 1 ||
     (entries.length > 3 && Array.isArray(entries[1]) && textOf(entries[1]) === textOf(entries[3]))

@@ -12,7 +12,7 @@ export const activeHandles = (): object[] => (process as { _getActiveHandles?():
  * Calls `start`, which must create a worker at once, and returns the live map of `setEnvironmentData`. No API lists that
  * map, but Node.js posts it to each new worker. Returns undefined if the runtime posts nothing of the kind, or a copy.
  */
-export function environmentDataOf(start: () => void): ReadonlyMap<unknown, unknown> | undefined {
+export function captureEnvironmentData(start: () => void): ReadonlyMap<unknown, unknown> | undefined {
   const { prototype } = MessagePort
   const post = Reflect.get(prototype, 'postMessage') as (...args: unknown[]) => void
   let data: ReadonlyMap<unknown, unknown> | undefined

@@ -9,7 +9,7 @@ import { nodeFlags } from '../modules/node-flags.ts'
 export const asyncContext: AsyncContext = new AsyncLocalStorage<unknown>()
 
 /** False before Node.js 24, where using an AsyncLocalStorage slows down every promise of its thread. */
-export const hasCheapContext: boolean =
+export const isAsyncContextCheap: boolean =
   !('bun' in process.versions || 'deno' in process.versions) &&
   Number.parseInt(process.versions.node) >= 24 &&
   nodeFlags(/--no-async-context-frame/g).length === 0

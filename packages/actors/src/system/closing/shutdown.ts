@@ -93,7 +93,7 @@ export class Shutdown {
     const { deadline = LEAVE_TIMEOUT_MS } = options
     const isFirm = options.deadline !== undefined || this.cluster === undefined
     const ms = timeToMove('leave', deadline)
-    return await (this.#leaving ??= this.#leave(this.#deadlineIn(ms, isFirm), messagesFor(options.drain, ms)))
+    return await (this.#leaving ??= this.#leave(this.#deadlineIn(ms, isFirm), pendingMessagePolicy(options.drain, ms)))
   }
   /** A leave without its close, for a process that must exit on time. Its moves end early, after `moveMs`. */
   handOver(ms: number, moveMs: number): Promise<Drained> {
@@ -107,7 +107,7 @@ export class Shutdown {
       return Promise.reject(error)
     }
     const { deadline = this.cluster?.isExpelled ? EXPELLED_CLOSE_TIMEOUT_MS : undefined } = options
-    const messages = messagesFor(options.drain, deadline)
+    const messages = pendingMessagePolicy(options.drain, deadline)
     return (this.#closing ??= this.#close(this.#deadlineIn(deadline ?? 0, deadline !== undefined), messages))
   }
   /** Closes the system. The error of an earlier `close` is ignored, because its caller has received it. */
@@ -135,7 +135,7 @@ export class Shutdown {
   #handOver(deadline: Deadline, movesEnd: number, messages: Ending['messages']): Promise<Drained> {
     return (this.#handingOver ??= this.#asLeavingNode('leave', async cluster => {
       const drained = await this.#core.nodeStages!.leave(
-        this.#ending(deadline, messages, () => this.isClosing),
+        this.#shutdownPlan(deadline, messages, () => this.isClosing),
         movesEnd,
         this.#core.platform.node?.dataDir === undefined ? undefined : ms => this.#finishCopies(ms),
       )
@@ -182,7 +182,7 @@ export class Shutdown {
     const delivered = process.beginClose?.()
     if (delivered !== undefined) await withTimeout(core, stageTimes(deadline, core.platform.now()).totalMs, delivered)
     process.stopReplacingThreads()
-    const ending = this.#ending(
+    const ending = this.#shutdownPlan(
       deadline,
       this.cluster?.isExpelled && messages === 'handle' ? 'drop and log' : messages,
       () => false,
@@ -206,7 +206,7 @@ export class Shutdown {
   #deadlineIn(ms: number, isFirm = true): Deadline {
     return { at: this.#core.platform.now() + ms, isFirm }
   }
-  #ending(deadline: Deadline, messages: Ending['messages'], isOvertaken: () => boolean): Ending {
+  #shutdownPlan(deadline: Deadline, messages: Ending['messages'], isOvertaken: () => boolean): Ending {
     const { threads, hooksOn, actorsOn, onActorsStopped } = this.#process
     const onWorkCut = (): void => void (this.hasCutWork = true)
     return {
@@ -227,7 +227,7 @@ export class Shutdown {
   }
 }
 
-const messagesFor = (drain = true, deadline?: number): Ending['messages'] =>
+const pendingMessagePolicy = (drain = true, deadline?: number): Ending['messages'] =>
   !drain ? 'drop' : deadline === 0 ? 'drop and log' : 'handle'
 
 /** Programs compute a leave's deadline from the time that is left, so a deadline that has passed must still work. */

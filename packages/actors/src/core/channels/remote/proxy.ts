@@ -16,8 +16,8 @@ import { TimerNode } from '../../timers.ts'
 import type { Chan, ChannelOverflow } from '../channel.ts'
 import type { Port } from '../ring/port.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
-import { unreachableError } from '../errors.ts'
-import { takePreviewed } from '../preview.ts'
+import { valueUnreachableError } from '../errors.ts'
+import { takePreviewedValue } from '../preview.ts'
 import { CAN_RECEIVE, CAN_SEND, NOTHING } from '../way.ts'
 import { RemoteReadiness } from './readiness.ts'
 import { SendSlots } from './send-slots.ts'
@@ -49,7 +49,7 @@ export class Proxy extends TimerNode {
   readonly slots: SendSlots
   #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
-  #isReportDue = false
+  #isTryReportScheduled = false
   /** True if `tryReceive` could not reach a value on another node, and this thread has not waited for one since. */
   #hasMissedValue = false
   #isWatchingRoom = false
@@ -67,7 +67,7 @@ export class Proxy extends TimerNode {
     this.key = entry.key
     this.overflow = entry.overflow
     this.entry = entry
-    const sealRing = (): number => channels.ensureRings().sealListed(entry, this.slots.gauge!)
+    const sealRing = (): number => channels.ensureRings().sealListedRing(entry, this.slots.gauge!)
     this.slots = new SendSlots(entry, this.core.platform.gauges, sealRing)
     this.incarnation = channels.nextIncarnation()
   }
@@ -213,21 +213,21 @@ export class Proxy extends TimerNode {
   /** Takes a value for `tryReceive`, or returns NOTHING. Throws if the owning thread may have one out of reach. */
   poll(chan: Chan): HeldValue {
     this.slots.findGauge()?.notePollingPeer()
-    if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takePreviewed(chan)
+    if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takePreviewedValue(chan)
     if (this.readiness?.isReportedReady(CAN_RECEIVE) !== true) return NOTHING
     // The channel's owner does not report that a value has been taken, so forget its last report and await a new one.
     this.readiness.reset()
     this.#hasMissedValue = !this.#hasMissedValue
-    if (!this.#hasMissedValue) throw unreachableError(chan.id, 'node')
+    if (!this.#hasMissedValue) throw valueUnreachableError(chan.id, 'node')
     this.core.channels.warnOnce(this.key, BLIND_POLL)
     return NOTHING
   }
   /** Tells the channel's owner that `tryReceive` has used the values in shared memory. More can be taken meanwhile. */
-  reportTry(): void {
-    if (this.#isReportDue) return
-    this.#isReportDue = true
+  reportTryReceive(): void {
+    if (this.#isTryReportScheduled) return
+    this.#isTryReportScheduled = true
     void Promise.resolve().then(() => {
-      this.#isReportDue = false
+      this.#isTryReportScheduled = false
       this.#lastMoveRequestAt = -Infinity
       if (this.entry.proxy === this) this.requestHome()
     })

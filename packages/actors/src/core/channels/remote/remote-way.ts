@@ -7,7 +7,7 @@ import { mayHaveLeft } from '../moves/lookup.ts'
 import { isProducer } from '../stream.ts'
 import { type HeldValue, hold, WHOLE_VALUE_ONLY } from '../value.ts'
 import type { Wait } from '../waiter.ts'
-import { NOTHING, type SendCall, type Way } from '../way.ts'
+import { NOTHING, type SendMethodName, type Way } from '../way.ts'
 import type { Proxy } from './proxy.ts'
 import { recordSentTo } from './send-order.ts'
 
@@ -29,7 +29,7 @@ export class RemoteChannelAccess implements Way<Wait> {
     if (value instanceof MovedBytes) return value.take()
     return chan.capacity > 0 && chan.remote === undefined ? hold(chan.core, value) : value
   }
-  offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean {
+  offer(value: unknown, call: SendMethodName, owner: Cell | undefined): boolean {
     const chan = this.#chan
     const proxy = chan.proxy!
     const isTry = call === 'trySend'

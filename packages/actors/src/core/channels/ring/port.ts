@@ -14,7 +14,7 @@ import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
 import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
 import { MAX_VALUES_TO_MOVE } from '../placement.ts'
-import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, type SendCall, type Way } from '../way.ts'
+import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, type SendMethodName, type Way } from '../way.ts'
 import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
@@ -39,7 +39,7 @@ const MAX_UNCHECKED_OPERATIONS = 32
 /** After a poll for an answer has failed, the next ones are skipped. Their number doubles with each failure, up to this. */
 const MAX_SKIPPED_POLLS = 1024
 /** A waiter whose slow thread has made it miss its turn for this long in total is handed to the channel's owner. */
-const MAX_LATE_MS = 50
+const MAX_WAITER_STARVATION_MS = 50
 /** The delay before a select that another channel has claimed is tried again. */
 const CLAIM_RETRY_MS = 1
 /** Placement is checked whenever the number of values that a thread has received in a row doubles from this many. */
@@ -128,7 +128,7 @@ export class Port implements Way<Wait> {
     return unsent
   }
   /** Sends a value if the ring has room. A `trySend` may overtake senders that are already waiting. */
-  offer(value: unknown, call: SendCall, owner: Cell | undefined): boolean {
+  offer(value: unknown, call: SendMethodName, owner: Cell | undefined): boolean {
     const core = this.#core
     const reserved = this.#reserved(this.#senders, call === 'trySend')
     // As in Go, a waiting receiver makes a try succeed even if the buffer is full of values for other waiting receivers.
@@ -148,10 +148,10 @@ export class Port implements Way<Wait> {
     if (outcome === 'closed') throw closedError(this.#chan.id, call)
     return outcome === 'ok' || (this.#chan.way !== this && this.#chan.way.offer(value, call, owner))
   }
-  #hasRoom(reserved: number, call: SendCall, takers?: Takers): boolean {
+  #hasRoom(reserved: number, call: SendMethodName, takers?: Takers): boolean {
     const room = this.#chan.way === this ? this.ring.room(reserved, takers) : 'blocked'
     if (room === 'closed') throw closedError(this.#chan.id, call)
-    if (room === 'sealed') this.#chan.needHome('sealed')
+    if (room === 'sealed') this.#chan.requestHeapBuffer('sealed')
     return room === 'ok'
   }
   #push(scratch: Scratch, reserved: number, takers?: Takers): RingOutcome {
@@ -171,17 +171,17 @@ export class Port implements Way<Wait> {
   }
   #afterPush(outcome: RingOutcome): void {
     if (this.#chan.way !== this) return
-    if (outcome === 'sealed') this.#chan.needHome('sealed')
+    if (outcome === 'sealed') this.#chan.requestHeapBuffer('sealed')
     else if (this.#seats.mayNeedWaking(RECEIVERS)) this.#wake(this.#receivers, false)
     if (this.#sendsUntilCheck <= 0) this.#checkSenderPlacement()
   }
   #checkSenderPlacement(): void {
     const { proxy } = this.#chan
     this.#sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
-    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) this.#requestHome()
+    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) this.#requestHomeMove()
   }
   /** Returns false if the home stays for its backlog, as it does without a ring. Those values then outlive this thread. */
-  #requestHome(): boolean {
+  #requestHomeMove(): boolean {
     if (this.ring.count > MAX_VALUES_TO_MOVE) return false
     this.#chan.proxy!.requestHome()
     return true
@@ -193,7 +193,7 @@ export class Port implements Way<Wait> {
     if (isPoll && chan.way === this && chan.proxy !== undefined) this.#notePoll()
     const scratch = this.#rings.incoming
     const outcome = chan.way === this ? this.ring.pop(scratch, reserved) : 'blocked'
-    if (outcome === 'sealed') chan.needHome('sealed')
+    if (outcome === 'sealed') chan.requestHeapBuffer('sealed')
     if (outcome === 'closed') return DRAINED
     if (outcome !== 'ok') return chan.way.kind === 'local' ? chan.way.get(isTry, isPoll) : NOTHING
     if (this.ring.receivedInARow === 1) this.#noteReceiver()
@@ -217,12 +217,12 @@ export class Port implements Way<Wait> {
     const { proxy } = this.#chan
     this.#noteReceiver()
     if (proxy === undefined || ++this.#receiveWaits % WAITS_PER_PLACEMENT_CHECK !== 0) return
-    if (belongsToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHome()
+    if (belongsToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHomeMove()
   }
   /** A thread that polls gets the home. Its tries then stay exact if the ring is sealed, and outlive other workers. */
   #notePoll(): void {
     this.#chan.proxy!.slots.findGauge()?.notePollingPeer()
-    this.#requestHome()
+    this.#requestHomeMove()
   }
   /**
    * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several
@@ -245,7 +245,7 @@ export class Port implements Way<Wait> {
     if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
     this.#checkedDoublings = log2(receivedInARow)
     if (home !== undefined) return home.ringControl!.noteLocalUse(ownInARow)
-    if (belongsToReceiver(this.hold, proxy!.entry) && !this.#requestHome()) this.#checkedDoublings = 0
+    if (belongsToReceiver(this.hold, proxy!.entry) && !this.#requestHomeMove()) this.#checkedDoublings = 0
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
@@ -271,7 +271,7 @@ export class Port implements Way<Wait> {
    * others.
    */
   #reservedForEarlierWaiters(side: Side, arrival: number | undefined): number {
-    const reserved = this.#seats.reservedForSeniors(side, arrival, this.#core.platform.now())
+    const reserved = this.#seats.countReservedForOlderWaiters(side, arrival, this.#core.platform.now())
     return reserved === Infinity ? reserved : Math.min(reserved, this.#chan.capacity >> 1)
   }
   #noteTry(queue: PortQueue): void {
@@ -292,7 +292,7 @@ export class Port implements Way<Wait> {
     // So do the waiting sends of other threads, which only the home can admit before it closes.
     const mayClose = this.#isAttached() && (this.#seats.parkedThreads(SENDERS) === 0 || this.ring.room(0) !== 'ok')
     const outcome = mayClose ? this.ring.close() : 'sealed'
-    if (outcome === 'sealed') this.#chan.needHome(mayClose ? 'sealed' : 'order')
+    if (outcome === 'sealed') this.#chan.requestHeapBuffer(mayClose ? 'sealed' : 'order')
     if (outcome === 'ok') this.settleBoth()
     else if (outcome === 'sealed' || !mayBeClosed) this.#chan.wayToHome().close(mayBeClosed)
   }
@@ -404,7 +404,7 @@ export class Port implements Way<Wait> {
       if (reserved === Infinity) return 'behind'
       const outcome = side === SENDERS ? this.#admit(queue, waiter, reserved) : this.#deliver(queue, waiter)
       if (outcome === 'blocked') return obstacle === 'none' ? 'behind' : obstacle
-      if (outcome === 'sealed') this.#chan.needHome('sealed')
+      if (outcome === 'sealed') this.#chan.requestHeapBuffer('sealed')
       if (outcome === 'claimed') obstacle = outcome
       waiter = outcome === 'claimed' ? waiter.next : queue.first
     }
@@ -522,7 +522,7 @@ export class Port implements Way<Wait> {
 
   /** Handles WAKE. */
   onWake(isBurst: boolean): void {
-    if (this.ring.state === 'sealed') return this.#chan.needHome('sealed')
+    if (this.ring.state === 'sealed') return this.#chan.requestHeapBuffer('sealed')
     this.#answer(this.#senders, isBurst)
     this.#answer(this.#receivers, isBurst)
     if (this.#senders.hasTried) this.#checkSenderPlacement()
@@ -537,9 +537,9 @@ export class Port implements Way<Wait> {
     this.#settle(queue)
     if (waitedMs < OVERDUE_AFTER_MS || queue.first !== first || this.ring.available(side === SENDERS) > 0) return
     // A thread that is always late could be overtaken for ever. The home serves its waiter without it.
-    if ((first.lateMs += waitedMs) < MAX_LATE_MS) return
+    if ((first.lateMs += waitedMs) < MAX_WAITER_STARVATION_MS) return
     first.wasOvertaken = true
-    this.#chan.needHome('overtaken')
+    this.#chan.requestHeapBuffer('overtaken')
   }
   #checkBy(time: number): void {
     if (time === Infinity || !this.#isAttached()) return

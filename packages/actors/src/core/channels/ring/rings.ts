@@ -27,12 +27,12 @@ export type Requeued = [ticket: number, arrival: number][]
 export type RingLocation = readonly [address: number, owner: number]
 
 /** The key under which a channel's shared-memory ring is listed for other threads, and the ring's capacity. */
-export interface RingName {
+export interface RingKeyAndCapacity {
   readonly key: ChannelKey
   readonly capacity: number
 }
 /** The part of a thread's record of a channel that the shared-memory rings use. */
-export interface RingEntry extends RingName {
+export interface RingEntry extends RingKeyAndCapacity {
   readonly homeThread: number
   readonly epoch: number
   readonly proxy: { closed: boolean } | undefined
@@ -96,7 +96,7 @@ export class Rings {
   // ── finding rings ───────────────────────────────────────────────────────────────────────────────────────────
 
   /** Creates a ring that no other thread knows yet. Returns undefined if the arena is full. */
-  create({ key, capacity }: RingName, cells: number): RingHold | undefined {
+  create({ key, capacity }: RingKeyAndCapacity, cells: number): RingHold | undefined {
     const { thread, threads } = this.#core.platform
     const ring = Ring.create(this.arena, capacity, cells)
     const id = (this.#lastRingId = (this.#lastRingId % 0x7fff_ffff) + 1)
@@ -108,7 +108,7 @@ export class Rings {
   /** Gives a channel a port to the ring that its gauge lists. Returns undefined if there is none that it can use. */
   join(chan: Chan, entry: RingEntry, gauge: Gauge): Port | undefined {
     this.retireHoldOf(entry)
-    entry.ringHold = this.withListed(entry, gauge, hold => {
+    entry.ringHold = this.withListedRing(entry, gauge, hold => {
       if (hold.ring.state !== 'sealed' && hold.seats.tryTake()) return hold
       this.#seal(entry, hold)
       return undefined
@@ -122,28 +122,28 @@ export class Rings {
     hold.seats.tryTake()
     return (chan.way = new Port(chan, this, hold))
   }
-  #holdAt({ key, capacity }: RingName, [address, owner]: RingLocation): RingHold {
+  #holdAt({ key, capacity }: RingKeyAndCapacity, [address, owner]: RingLocation): RingHold {
     const seats = new Seats(this.arena, address)
     return new RingHold(key, new Ring(this.arena, seats.ringAddress, capacity), seats, owner)
   }
   /** Seals the ring that a gauge lists, so that the gauge counts all slots. Returns the number of its values. */
-  sealListed(entry: RingEntry, gauge: Gauge): number {
-    return this.withListed(entry, gauge, hold => (this.#seal(entry, hold) ? Infinity : hold.ring.count)) ?? 0
+  sealListedRing(entry: RingEntry, gauge: Gauge): number {
+    return this.withListedRing(entry, gauge, hold => (this.#seal(entry, hold) ? Infinity : hold.ring.count)) ?? 0
   }
   /** Returns true if the ring is closed, too. */
   #seal(entry: RingEntry, { ring, seats }: RingHold): boolean {
-    if (ring.seal()) this.reportLeft(entry, seats.ringId, this.#core.platform.thread, [])
+    if (ring.seal()) this.reportRingLeft(entry, seats.ringId, this.#core.platform.thread, [])
     return ring.isClosed && (entry.proxy!.closed = true)
   }
   /** Tells the home that `thread` has left a sealed ring. The notice takes the route of that thread's other frames. */
-  reportLeft({ key, homeThread }: RingEntry, ringId: number, thread: number, requeued: Requeued): void {
+  reportRingLeft({ key, homeThread }: RingEntry, ringId: number, thread: number, requeued: Requeued): void {
     const { channels, peers, platform } = this.#core
     const isInProcess = homeThread >= 0 && homeThread < FIRST_REMOTE_THREAD && homeThread !== platform.thread
     if (isInProcess && !peers.hasLost(homeThread))
       channels.sendToPeer(homeThread, key, REQUEUED, ringId, thread, 0, requeued)
   }
   /** Calls `use` with the channel's shared-memory ring, if one is listed. Its memory stays valid during that call. */
-  withListed<T>(entry: RingName, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
+  withListedRing<T>(entry: RingKeyAndCapacity, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
     const { arena } = this
     const { key } = entry
     const address = gauge.ringOf(key)
@@ -221,7 +221,7 @@ export class Rings {
       const { known: chan, ringHold } = entry
       const dropped = ringHold?.seats.home === thread ? this.#abandon(ringHold) : 0
       if (!phase.isStoppingAll) for (let left = dropped; left > 0; left--) chan?.dropped('lost')
-      chan?.needHome('threadEnded')
+      chan?.requestHeapBuffer('threadEnded')
       chan?.home?.ringControl?.stopAwaiting(thread)
       this.retireHoldOf(entry)
     }

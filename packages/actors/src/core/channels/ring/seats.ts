@@ -116,7 +116,7 @@ export class Seats {
     const at = Atomics.load(this.#words, this.#at + SELECT_CLAIM_OFFSET) - 1
     return at < 0 ? undefined : [at, Atomics.load(this.#words, this.#at + SELECT_CLAIM_OFFSET + 1)]
   }
-  setClaim(at: number, word: number): void {
+  setSelectClaim(at: number, word: number): void {
     Atomics.store(this.#words, this.#at + SELECT_CLAIM_OFFSET, at + 1)
     Atomics.store(this.#words, this.#at + SELECT_CLAIM_OFFSET + 1, word)
   }
@@ -251,7 +251,7 @@ export class Seats {
    * How many values or slots must be left to the senior waiters of other threads that came before `arrival`, by default before
    * now. That is all of them, until their threads are overdue. Each of those then keeps one slot, but no value.
    */
-  reservedForSeniors(side: Side, arrival: number | undefined, now: number): number {
+  countReservedForOlderWaiters(side: Side, arrival: number | undefined, now: number): number {
     const words = this.#words
     let overdue = 0
     for (let seat = this.#at + HEADER_WORDS, end = this.#end(); seat < end; seat += SEAT_WORDS) {

@@ -1,5 +1,5 @@
 // The control calls that move and find the homes of channels. Operations on channels have frames of their own.
-import { sendersByKey } from '../../channels/failed-senders.ts'
+import { senderReportForKey } from '../../channels/failed-senders.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../../channels/moves/lookup.ts'
 import { holdingsOf } from '../../channels/moves/sides.ts'
 import type { AdoptCall, ForwardingRecord } from '../../channels/moves/relocation.ts'
@@ -16,5 +16,7 @@ export const channelCalls = {
   }),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
   channelSides: byAll(['thread', 'whole'], (core, key: KeyWire) => holdingsOf(core.channels, keyFromWire(key))),
-  channelSenders: byAll(['thread', 'whole'], (core, key: KeyWire) => sendersByKey(core.channels, keyFromWire(key))),
+  channelSenders: byAll(['thread', 'whole'], (core, key: KeyWire) =>
+    senderReportForKey(core.channels, keyFromWire(key)),
+  ),
 }

@@ -97,7 +97,7 @@ export const clusterCalls = {
    */
   claimed: byAll([], (core, _, from) => core.names.claimedBy(from)),
   nameArriving: byNode((core, [name, ref, at]: [string, ActorRef, number]) =>
-    core.names.arrivingBy(name, ref.address, at),
+    core.names.registerArrivingActor(name, ref.address, at),
   ),
   /** To the name registry: a named actor of the sending process moves to another node. */
   namePassed: byAll(['text', 'ref', 'thread'], (core, [name, ref, to]: [string, ActorRef, ThreadNumber], from) =>

@@ -7,17 +7,17 @@ import { endChildren } from '../../supervision/dependents.ts'
 import { hasWork, stopIfIdle } from '../../supervision/idle.ts'
 import { isAlive, stopped } from '../../supervision/stop.ts'
 import { fault } from '../../supervision/lifecycle.ts'
-import type { TreeWait } from '../../supervision/orderly-stop.ts'
+import type { TreeDrainCondition } from '../../supervision/orderly-stop.ts'
 import type { Cell } from '../../turns/cell.ts'
 import type { Ended } from '../../turns/self-calls.ts'
-import { byAll, type CalledThread, endedSchema, endingCall, list, cellOf } from '../call-schemas.ts'
+import { byAll, type ControlCallThread, endedSchema, endingCall, list, cellOf } from '../call-schemas.ts'
 
 export const supervisionCalls = {
   stop: endingCall(
     byAll(['ref', 'flag'], (core, [ref, drain]: [ActorRef, boolean]) => stopped(cellOf(core, ref), drain)),
   ),
   passOver: endingCall(
-    byAll(['ref', { oneOf: ['handled', 'idle'] }], (core, [ref, wait]: [ActorRef, TreeWait]) =>
+    byAll(['ref', { oneOf: ['handled', 'idle'] }], (core, [ref, wait]: [ActorRef, TreeDrainCondition]) =>
       core.calls.passOver(ref.address, wait),
     ),
   ),
@@ -80,6 +80,6 @@ export function hasStopped(cell: Cell | undefined): boolean {
 }
 
 /** Stops a child whose parent has ended. Does nothing during system shutdown, when the child's own thread stops it. */
-function stopChild(core: CalledThread, { address }: ActorRef): void {
+function stopChild(core: ControlCallThread, { address }: ActorRef): void {
   if (!core.phase.isStoppingAll) void core.stop(address, false)
 }

@@ -3,12 +3,12 @@ import type { CloseRequest } from '../../closing/close-stages.ts'
 import { rejectAsks } from '../../closing/shutdown.ts'
 import type { LeaseReport } from '../../failover/lease-servers.ts'
 import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
-import { byAll, byNode, type CalledThread, list } from '../call-schemas.ts'
+import { byAll, byNode, type ControlCallThread, list } from '../call-schemas.ts'
 
 export type LostShard = [group: string, shard: number, shards: number]
 
 /** On the main thread: emits `shardLost` and returns true, if the program listens and stays to rebuild the shard. */
-export function emitShardLost(core: CalledThread, [group, shard, shards]: LostShard): boolean {
+export function emitShardLost(core: ControlCallThread, [group, shard, shards]: LostShard): boolean {
   if (core.hasListener?.('shardLost') !== true || !core.phase.isStaying) return false
   core.emit('shardLost', { group, shard, shards })
   return true
