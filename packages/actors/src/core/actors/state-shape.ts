@@ -10,7 +10,7 @@ import { type FieldPath, isRecord, valueAt } from '../values/fields.ts'
 import { formatKey, ownCodec } from '../values/sendable.ts'
 import { plainOptionsOf } from './ref-options.ts'
 import type { ActorRef, AskLimits } from './ref.ts'
-import { StateSurvey } from './state-survey.ts'
+import { StateCopyAnalysis } from './state-survey.ts'
 import { ValueHasher } from './value-hash.ts'
 
 /** The features of an actor's state that copying it as a message would lose. Sent and stored: the names are fixed. */
@@ -30,7 +30,7 @@ export function findStateShape(
   state: unknown,
   newState: InitialStateFactory,
 ): StateShape | undefined {
-  const survey = new StateSurvey(behavior, state)
+  const survey = new StateCopyAnalysis(behavior, state)
   const { bare, getters, refs } = survey
   const refOptions: [ActorRef, AskLimits][] = []
   for (const ref of refs) {
@@ -46,7 +46,7 @@ export function findStateShape(
 }
 
 /** Returns the paths of a state's getters. Throws NotSendable unless the initial state `fresh` has equivalent ones. */
-export function getterPathsOf(survey: StateSurvey, fresh: unknown): FieldPath[] {
+export function getterPathsOf(survey: StateCopyAnalysis, fresh: unknown): FieldPath[] {
   return survey.getters.map(([holder, name]) => {
     const refusal = (what: string): NotSendable => new NotSendable(survey.pathOf(holder) + formatKey(name), what)
     const path = survey.fieldPathOf(holder)?.concat(name)

@@ -34,7 +34,7 @@ export function hasOnlyDataFields(object: object): boolean {
   return Object.getOwnPropertySymbols(object).length === 0
 }
 
-export class StateSurvey {
+export class StateCopyAnalysis {
   readonly bare: object[] = []
   readonly getters: [holder: object, name: string][] = []
   /** The actor refs in the state that carry options from `ref.with`. */

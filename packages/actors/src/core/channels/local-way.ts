@@ -6,9 +6,9 @@ import type { Home } from './home.ts'
 import { recordSentTo } from './remote/send-order.ts'
 import { type HeldValue, hold, offer, takeOffered } from './value.ts'
 import type { Wait } from './waiter.ts'
-import { NOTHING, type SendMethodName, type Way } from './way.ts'
+import { NOTHING, type SendMethodName, type ChannelAccess } from './way.ts'
 
-export class LocalChannelAccess implements Way<Wait> {
+export class LocalChannelAccess implements ChannelAccess<Wait> {
   readonly kind = 'local'
   readonly #chan: Chan
   readonly #home: Home

@@ -61,7 +61,7 @@ export class Preview {
     this.publishSoon()
   }
   /** Ends a preview from which tries have taken values. A try that has missed leaves it for the next. */
-  endIfUsed(): void {
+  endIfValuesTaken(): void {
     if (this.#publishedPreview !== undefined && this.#publishedPreview.hold.ring.received > 0) this.interrupt()
   }
   /** Shows the values once the running operation has ended, and ahead of the first try on an end that is being encoded. */

@@ -22,7 +22,7 @@ export const BOTH_SIDES: number = SENDS | RECEIVES
 
 export type SendMethodName = 'send' | 'trySend'
 
-export interface Way<Wait> {
+export interface ChannelAccess<Wait> {
   readonly kind: 'local' | 'ring' | 'remote'
   /** Sends a value if it need not wait, and returns NOTHING. Otherwise returns the value to queue. */
   put(value: unknown, owner: Cell | undefined): unknown

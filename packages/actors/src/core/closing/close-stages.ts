@@ -40,7 +40,7 @@ export interface JobDeadlines {
   /** The deadline for goroutines whose actors have moved, as those were asked to end earlier. */
   readonly movedUntil?: number
   /** The shutdown deadline for service goroutines that never read `ctx.signal`, and so may miss the request to end. */
-  readonly signallessUntil?: number
+  readonly servicesWithoutSignalUntil?: number
   /** True if this is the last stage, in which the services that the shutdown has restarted must end too. */
   readonly isLast?: boolean
 }
@@ -285,7 +285,11 @@ export class CloseStages {
     void this.recalls.begin()
     for (const cell of this.#jobs) if (actionOf(cell, 'jobs') === 'ask to end') askGoroutineToEnd(cell, SYSTEM_ENDS)
   }
-  async #finishJobs({ until, movedUntil = Infinity, signallessUntil = Infinity }: JobDeadlines): Promise<boolean> {
+  async #finishJobs({
+    until,
+    movedUntil = Infinity,
+    servicesWithoutSignalUntil = Infinity,
+  }: JobDeadlines): Promise<boolean> {
     const { directory, platform } = this.#core
     this.#endServices()
     if (this.#mayJobsKeepRunning) for (const { extra } of directory) extra?.supervisor?.hold('job')
@@ -293,7 +297,7 @@ export class CloseStages {
     let hadJobs = false
     const isAwaited = ({ extra }: Cell): boolean => {
       const { successor, supervised, hasSignal } = extra!.run!
-      if (supervised!.kind === 'service' && !hasSignal && platform.now() >= signallessUntil) return false
+      if (supervised!.kind === 'service' && !hasSignal && platform.now() >= servicesWithoutSignalUntil) return false
       return successor === undefined || platform.now() < movedUntil
     }
     const advance = (round: Round): boolean => {
@@ -303,7 +307,7 @@ export class CloseStages {
     }
     await emptyThread(this.#core, 'jobs', {
       why: SYSTEM_ENDS,
-      deadlines: [until, movedUntil, signallessUntil],
+      deadlines: [until, movedUntil, servicesWithoutSignalUntil],
       advance,
     })
     return hadJobs

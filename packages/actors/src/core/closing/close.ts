@@ -183,8 +183,9 @@ export class Close {
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
     if (this.#isThreadIdle && (this.wasIdle = await this.#confirmAllThreadsIdle())) return
     const hasStalled = await this.#drainMessagesSentBeforeClose({ isLate, blockedMs })
-    const signallessUntil = platform.now() + (this.#ending.isPlainClose ? SERVICE_WITHOUT_SIGNAL_WAIT_MS : Infinity)
-    const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, signallessUntil }
+    const servicesWithoutSignalUntil =
+      platform.now() + (this.#ending.isPlainClose ? SERVICE_WITHOUT_SIGNAL_WAIT_MS : Infinity)
+    const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, servicesWithoutSignalUntil }
     // A running tell gets as long to finish as a job goroutine, less the time reserved for follow-up messages.
     const tells = { isLate: () => platform.now() >= jobs.until - FOLLOW_UP_MESSAGES_WAIT_MS, blockedMs }
     const waitForRunningTells =

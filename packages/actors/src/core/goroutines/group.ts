@@ -11,7 +11,7 @@
 import type { Address } from '../actors/address.ts'
 import { checkOptions } from '../../client/check-options.ts'
 import { reportGoroutineFailure, type SendableChannels } from '../channels/failed-senders.ts'
-import { refuseIfCancelled } from '../channels/waiter.ts'
+import { rejectWaitIfCancelled } from '../channels/waiter.ts'
 import { Aborted, ActorStopped, describeValue, InvalidCall, isCausedBy, SystemClosed, WorkCut } from '../errors.ts'
 import { checkOption } from '../option-checks.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
@@ -66,7 +66,7 @@ export function goAll(by: ScopeOwner, calls: GoAllCalls, options: GroupOptions =
   checkArguments(calls, options)
   const { signal } = options
   if (signal?.aborted === true) return paced(threadOf(by), by.cell, Promise.reject(abortedError(signal, 'no')))
-  return refuseIfCancelled(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
+  return rejectWaitIfCancelled(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
 }
 
 /** Returns this process's host threads, except lost ones that have no replacement yet, or else the main thread. */

@@ -8,7 +8,7 @@ import { followProducer } from '../channels/moves/kept-senders.ts'
 import type { Cases, ChannelCase } from '../channels/select/cases.ts'
 import { rejectAsAborted, selectOnce } from '../channels/select/select.ts'
 import type { PipelineRules } from '../channels/thread.ts'
-import { refuseIfCancelled } from '../channels/waiter.ts'
+import { rejectWaitIfCancelled } from '../channels/waiter.ts'
 import { Aborted, ActorStopped } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
 import { markHandled } from '../turns/cancellation/paced-rejections.ts'
@@ -48,7 +48,8 @@ async function selectInPipeline(cases: Cases, stage: ChannelCase, signal: AbortS
   } catch (error) {
     if (!(error instanceof Aborted && isAbortedByEndRequest(signal, owner))) throw error
   }
-  const selectOpen = (open: Cases): Promise<object> => refuseIfCancelled(owner) ?? selectOnce(open, stage, undefined)
+  const selectOpen = (open: Cases): Promise<object> =>
+    rejectWaitIfCancelled(owner) ?? selectOnce(open, stage, undefined)
   return (await drain(cases, owner!, selectOpen)) ?? (await rejectAsAborted(signal, stage))
 }
 

@@ -41,7 +41,7 @@ export function isPersistent(ref: AnyRef): boolean {
 }
 
 /** Makes a newly spawned local child get the reason `'shardLost'` in its `started` hook. */
-export function markSpawnedAfterLoss(ctx: Sends, child: AnyRef): void {
+export function markSpawnedAfterShardLoss(ctx: Sends, child: AnyRef): void {
   actorsSpawnedAfterShardLoss.add(receiver(ctx).core.directory.at((child as unknown as ActorRef).address)!)
 }
 /** Emits `shardLost` on the first node that listens, trying this one first. Resolves with false if none does. */

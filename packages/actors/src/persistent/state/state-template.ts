@@ -5,7 +5,7 @@
 // Invariant: nothing of this is in the stored text, so each release reads it.
 import { plainOptionsOf } from '../../core/actors/ref-options.ts'
 import { getterAt, getterPathsOf, type InitialStateFactory, restoreStateShape } from '../../core/actors/state-shape.ts'
-import { StateSurvey } from '../../core/actors/state-survey.ts'
+import { StateCopyAnalysis } from '../../core/actors/state-survey.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { NotSendable } from '../../core/errors.ts'
 import { type FieldPath, isRecord, valueAt } from '../../core/values/fields.ts'
@@ -23,7 +23,7 @@ export class StateTemplate {
   constructor(behavior: BehaviorValue, newState: InitialStateFactory) {
     this.#behavior = behavior
     try {
-      const survey = new StateSurvey(behavior, newState())
+      const survey = new StateCopyAnalysis(behavior, newState())
       this.#getterPaths = survey.getters.flatMap(([holder, name]) =>
         pathAsList(survey.fieldPathOf(holder)?.concat(name)),
       )
@@ -47,7 +47,7 @@ export class StateTemplate {
   /** Throws NotStorable if the state would behave differently after being stored and loaded. It must have no cycle. */
   check(state: unknown, newState: InitialStateFactory): void {
     try {
-      const survey = new StateSurvey(this.#behavior, state)
+      const survey = new StateCopyAnalysis(this.#behavior, state)
       if (survey.getters.length + this.#getterPaths.length > 0) this.#checkGetters(state, survey, newState)
       if (survey.bare.length + this.#nullPrototypePaths.length > 0) this.#checkNullPrototypes(state, survey)
       if (survey.refs.length + survey.repeats.length > 0) checkRepeatedObjects(survey)
@@ -55,7 +55,7 @@ export class StateTemplate {
       throw error instanceof NotSendable ? notStorableError(error.path, error.what, UNSTORABLE_STATE_ADVICE) : error
     }
   }
-  #checkGetters(state: unknown, survey: StateSurvey, newState: InitialStateFactory): void {
+  #checkGetters(state: unknown, survey: StateCopyAnalysis, newState: InitialStateFactory): void {
     const known = new Set(this.#getterPaths.map(formatPath))
     const extra = getterPathsOf(survey, newState()).find(path => !known.has(formatPath(path)))
     if (extra !== undefined)
@@ -66,7 +66,7 @@ export class StateTemplate {
       throw notStorableError(formatPath(path), 'no longer the getter that state() defines', advice)
     }
   }
-  #checkNullPrototypes(state: unknown, survey: StateSurvey): void {
+  #checkNullPrototypes(state: unknown, survey: StateCopyAnalysis): void {
     const expected = new Map(this.#nullPrototypePaths.map(path => [valueAt(state, path), path]))
     const extra = survey.bare.find(object => !expected.has(object))
     if (extra !== undefined) {
@@ -82,7 +82,7 @@ export class StateTemplate {
 }
 
 /** Throws NotStorable if the state holds a ref with options, or the same mutable object in two places. */
-function checkRepeatedObjects(survey: StateSurvey): void {
+function checkRepeatedObjects(survey: StateCopyAnalysis): void {
   const ref = survey.refs.find(one => plainOptionsOf(one) !== undefined || one.limits!.signal !== undefined)
   if (ref !== undefined) {
     const advice = 'keep the plain ref, and call with() where you use it'

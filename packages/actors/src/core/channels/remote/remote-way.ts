@@ -7,11 +7,11 @@ import { mayHaveLeft } from '../moves/lookup.ts'
 import { isProducer } from '../stream.ts'
 import { type HeldValue, hold, WHOLE_VALUE_ONLY } from '../value.ts'
 import type { Wait } from '../waiter.ts'
-import { NOTHING, type SendMethodName, type Way } from '../way.ts'
+import { NOTHING, type SendMethodName, type ChannelAccess } from '../way.ts'
 import type { Proxy } from './proxy.ts'
 import { recordSentTo } from './send-order.ts'
 
-export class RemoteChannelAccess implements Way<Wait> {
+export class RemoteChannelAccess implements ChannelAccess<Wait> {
   readonly kind = 'remote'
   readonly #chan: Chan
   constructor(chan: Chan) {

@@ -14,7 +14,7 @@ const BURST_FACTOR = 16
 const MIN_OWN_VALUES = 256
 
 /** True if this thread is the only receiver. The main thread is never lost, and keeps a channel that has had several. */
-export function belongsToReceiver({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
+export function shouldHomeMoveToReceiver({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
   const needed = receivesBeforeMove(epoch % PRODUCED_EPOCH)
   if (ring.receivedInARow < needed) return false
   if (!seats.haveOthersTried(RECEIVERS) || ring.ownInARow >= MIN_OWN_VALUES) return true
@@ -23,12 +23,16 @@ export function belongsToReceiver({ ring, seats }: RingUse, { epoch, homeThread 
 }
 
 /** True if this thread alone has tried to receive, and has waited so many times, as it does on a quiet channel. */
-export function belongsToWaiter({ seats }: RingUse, { epoch, homeThread }: HomeLocation, waits: number): boolean {
+export function shouldHomeMoveToWaiter(
+  { seats }: RingUse,
+  { epoch, homeThread }: HomeLocation,
+  waits: number,
+): boolean {
   return homeThread !== 0 && waits >= receivesBeforeMove(epoch % PRODUCED_EPOCH) && !seats.haveOthersTried(RECEIVERS)
 }
 
 /** True if this thread is the only sender, and several receive. The loss of a receiver then spares the channel. */
-export function belongsToSender({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
+export function shouldHomeMoveToSender({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
   const needed = sendsBeforeMove(epoch % PRODUCED_EPOCH)
   if (ring.sentInARow < needed || !seats.haveReceiversAlternated) return false
   return !seats.haveOthersTried(SENDERS) || (homeThread !== 0 && ring.sentInARow >= BURST_FACTOR * needed)

@@ -14,13 +14,13 @@ import { MovedBytes, refusingMoved } from '../../values/transfer.ts'
 import type { Chan } from '../channel.ts'
 import { closedError, goneError } from '../errors.ts'
 import { MAX_VALUES_TO_MOVE } from '../placement.ts'
-import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, type SendMethodName, type Way } from '../way.ts'
+import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, type SendMethodName, type ChannelAccess } from '../way.ts'
 import type { ChannelThread } from '../thread.ts'
 import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
 import { log2 } from './arena.ts'
 import type { Scratch } from './encoding.ts'
-import { belongsToReceiver, belongsToSender, belongsToWaiter } from './placement.ts'
+import { shouldHomeMoveToReceiver, shouldHomeMoveToSender, shouldHomeMoveToWaiter } from './placement.ts'
 import type { Ring, RingOutcome, Takers } from './ring.ts'
 import type { RingHold, Rings } from './rings.ts'
 import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './seats.ts'
@@ -76,7 +76,7 @@ class PortQueue extends WaitQueue {
   }
 }
 
-export class Port implements Way<Wait> {
+export class Port implements ChannelAccess<Wait> {
   readonly kind = 'ring'
   readonly hold: RingHold
   readonly ring: Ring
@@ -178,7 +178,8 @@ export class Port implements Way<Wait> {
   #checkSenderPlacement(): void {
     const { proxy } = this.#chan
     this.#sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
-    if (this.#isAttached() && proxy !== undefined && belongsToSender(this.hold, proxy.entry)) this.#requestHomeMove()
+    if (this.#isAttached() && proxy !== undefined && shouldHomeMoveToSender(this.hold, proxy.entry))
+      this.#requestHomeMove()
   }
   /** Returns false if the home stays for its backlog, as it does without a ring. Those values then outlive this thread. */
   #requestHomeMove(): boolean {
@@ -217,7 +218,7 @@ export class Port implements Way<Wait> {
     const { proxy } = this.#chan
     this.#noteReceiver()
     if (proxy === undefined || ++this.#receiveWaits % WAITS_PER_PLACEMENT_CHECK !== 0) return
-    if (belongsToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHomeMove()
+    if (shouldHomeMoveToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHomeMove()
   }
   /** A thread that polls gets the home. Its tries then stay exact if the ring is sealed, and outlive other workers. */
   #notePoll(): void {
@@ -245,7 +246,7 @@ export class Port implements Way<Wait> {
     if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
     this.#checkedDoublings = log2(receivedInARow)
     if (home !== undefined) return home.ringControl!.noteLocalUse(ownInARow)
-    if (belongsToReceiver(this.hold, proxy!.entry) && !this.#requestHomeMove()) this.#checkedDoublings = 0
+    if (shouldHomeMoveToReceiver(this.hold, proxy!.entry) && !this.#requestHomeMove()) this.#checkedDoublings = 0
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
@@ -294,7 +295,7 @@ export class Port implements Way<Wait> {
     const outcome = mayClose ? this.ring.close() : 'sealed'
     if (outcome === 'sealed') this.#chan.requestHeapBuffer(mayClose ? 'sealed' : 'order')
     if (outcome === 'ok') this.settleBoth()
-    else if (outcome === 'sealed' || !mayBeClosed) this.#chan.wayToHome().close(mayBeClosed)
+    else if (outcome === 'sealed' || !mayBeClosed) this.#chan.accessViaHome().close(mayBeClosed)
   }
 
   // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -305,7 +306,7 @@ export class Port implements Way<Wait> {
     if (!queue.hasTried) this.#noteTry(queue)
     if (queue.held !== undefined) queue.held.add(wait)
     else if (this.#chan.countRemoteWaits(wait.sends) === 0) this.queue(wait, wait.sends)
-    else if (this.ring.available(wait.sends) === 0) this.#chan.wayToHome().enter(wait)
+    else if (this.ring.available(wait.sends) === 0) this.#chan.accessViaHome().enter(wait)
     else (queue.held = new WaitQueue()).add(wait)
   }
   /** Queues the held waits, if the home has answered all waits before them. */
@@ -360,7 +361,7 @@ export class Port implements Way<Wait> {
   }
   /** Ends the use of the ring. Returns the waiters, which the seat goes on showing until the home has them all. */
   detach(): { receivers: Waiter[]; senders: Waiter[] } {
-    this.#chan.way = this.#chan.wayToHome()
+    this.#chan.way = this.#chan.accessViaHome()
     if (this.#timer !== undefined) this.#core.timers.clear(this.#timer)
     const takeAll = (queue: PortQueue): Waiter[] => {
       if (queue.first !== undefined) this.#rings.parkedQueues--
@@ -537,7 +538,7 @@ export class Port implements Way<Wait> {
     this.#settle(queue)
     if (waitedMs < OVERDUE_AFTER_MS || queue.first !== first || this.ring.available(side === SENDERS) > 0) return
     // A thread that is always late could be overtaken for ever. The home serves its waiter without it.
-    if ((first.lateMs += waitedMs) < MAX_WAITER_STARVATION_MS) return
+    if ((first.missedTurnMs += waitedMs) < MAX_WAITER_STARVATION_MS) return
     first.wasOvertaken = true
     this.#chan.requestHeapBuffer('overtaken')
   }
