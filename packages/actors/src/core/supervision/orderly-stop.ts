@@ -39,18 +39,18 @@ export function hasTreeWorkToDrain(top: Cell): boolean {
 
 /** Resolves when an actor and its descendants have handled their messages, and the messages that those cause. */
 export async function drainActorTree(top: Cell): Promise<void> {
-  let turns = await passOver(top, 'handled')
+  let turns = await awaitActorTree(top, 'handled')
   let isLate = false
   const settle = async (): Promise<void> => {
     // A message may reach an actor that was idle, so the tree is drained only after a pass without any turn.
-    for (let before = -1; turns !== before && !isLate; turns = await passOver(top, 'idle')) before = turns
+    for (let before = -1; turns !== before && !isLate; turns = await awaitActorTree(top, 'idle')) before = turns
   }
   await withTimeout(top.core, FOLLOW_UP_MESSAGES_WAIT_MS, settle())
   isLate = true
 }
 
 /** Waits for an actor and its descendants, level by level. Resolves with the number of turns that they have started. */
-export async function passOver(top: Cell, wait: TreeDrainCondition): Promise<number> {
+export async function awaitActorTree(top: Cell, wait: TreeDrainCondition): Promise<number> {
   const { calls } = threadOf(top)
   const away: Promise<number>[] = []
   let turns = 0
@@ -61,8 +61,8 @@ export async function passOver(top: Cell, wait: TreeDrainCondition): Promise<num
     )
     turns += countStartedTurns(level)
     for (const cell of level) {
-      if (cell.status === 'moved') away.push(calls.passOver(cell.address, wait))
-      else for (const child of cell.extra!.remoteChildren?.values() ?? []) away.push(calls.passOver(child, wait))
+      if (cell.status === 'moved') away.push(calls.awaitActorTree(cell.address, wait))
+      else for (const child of cell.extra!.remoteChildren?.values() ?? []) away.push(calls.awaitActorTree(child, wait))
     }
   }
   return (await Promise.all(away)).reduce((sum, count) => sum + count, turns)

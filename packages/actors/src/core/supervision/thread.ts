@@ -125,7 +125,7 @@ interface SupervisionCalls {
   /** Returns those of the ask numbers that still wait for a reply on the asking thread. Used by idle checks. */
   openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]>
   /** Waits for the messages of an actor and its descendants (orderly-stop.ts), unless its node is too old for that. */
-  passOver(address: Address, wait: TreeDrainCondition): Promise<number>
+  awaitActorTree(address: Address, wait: TreeDrainCondition): Promise<number>
   canAwaitActorTree(address: Address): boolean
   /**
    * Rechecks a parent and child on different threads after a loss. `parented` makes the parent forget a child that has

@@ -18,7 +18,7 @@ export const supervisionCalls = {
   ),
   passOver: endingCall(
     byAll(['ref', { oneOf: ['handled', 'idle'] }], (core, [ref, wait]: [ActorRef, TreeDrainCondition]) =>
-      core.calls.passOver(ref.address, wait),
+      core.calls.awaitActorTree(ref.address, wait),
     ),
   ),
   hasWork: byAll(['ref'], (core, [ref]: [ActorRef]) => {
