@@ -347,7 +347,7 @@ describe("a channel's buffer returns to a shared-memory ring", () => {
       expect(hasRing(home!)).toBe(true)
     }))
 
-  test('a ring grows when its values have outgrown its first cells', () =>
+  test('the ring grows when it holds more values than its initial size', () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 1_000_000)
       for (const n of upTo(3_000)) expect(sender!.trySend(n)).toBe(true)
@@ -356,16 +356,18 @@ describe("a channel's buffer returns to a shared-memory ring", () => {
       expect(upTo(3_000).map(() => receiver!.tryReceive()?.value)).toEqual(upTo(3_000))
     }))
 
-  test.each([2 ** 31, 2 ** 32 + 1, 2 ** 53])('a capacity of %i holds a backlog that no ring has room for', capacity =>
-    onRings(async cores => {
-      const [home, sender, receiver] = everywhere<string>(cores, capacity)
-      const values = upTo(100).map(n => String(n).padEnd(50_000))
-      for (const value of values) expect(sender!.trySend(value)).toBe(true)
-      await cores.sim.sleep(50)
-      expect(hasRing(home!)).toBe(false)
-      sender!.close()
-      expect(await Array.fromAsync(receiver!)).toEqual(values)
-    }),
+  test.each([2 ** 31, 2 ** 32 + 1, 2 ** 53])(
+    'a channel of capacity %i holds a backlog that is too large for shared memory',
+    capacity =>
+      onRings(async cores => {
+        const [home, sender, receiver] = everywhere<string>(cores, capacity)
+        const values = upTo(100).map(n => String(n).padEnd(50_000))
+        for (const value of values) expect(sender!.trySend(value)).toBe(true)
+        await cores.sim.sleep(50)
+        expect(hasRing(home!)).toBe(false)
+        sender!.close()
+        expect(await Array.fromAsync(receiver!)).toEqual(values)
+      }),
   )
 
   test('a channel gets a ring again when another thread uses it, after one thread has passed values only to itself', () =>
