@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Identity } from '../../api/identity.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
-import { type CallerTest, dismissed } from '../access/dismissals.ts'
+import { type CallerPredicate, dismissed } from '../access/dismissals.ts'
 import { createEnterRecheck } from '../access/enter.ts'
 import type { Limiter } from '../access/limits.ts'
 import type { Incoming } from '../incoming.ts'
@@ -65,7 +65,7 @@ export class OpenReplies {
     if (incoming.isLocal !== true) stream.watchReader()
   }
 
-  dismiss(test: CallerTest): void {
+  dismiss(test: CallerPredicate): void {
     for (const [ticket, { stream, who, isResumable }] of this.#byTicket) {
       if (who === undefined || !test(who)) continue
       if (isResumable) stream.pause(ticket)

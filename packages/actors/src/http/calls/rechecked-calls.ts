@@ -9,7 +9,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TroupeError } from '../../core/errors.ts'
 import type { Admission } from '../access/admission.ts'
-import type { CallerTest } from '../access/dismissals.ts'
+import type { CallerPredicate } from '../access/dismissals.ts'
 import type { MiddlewareChecks } from '../access/middleware.ts'
 import { isOutage } from '../access/outage.ts'
 import type { Incoming } from '../incoming.ts'
@@ -49,7 +49,7 @@ export class RecheckedCalls {
     reply.then(() => end(), end)
   }
 
-  dismiss(test: CallerTest): void {
+  dismiss(test: CallerPredicate): void {
     for (const [call, incoming] of this.#waiting)
       if (test(call.request.who!)) void this.#outside.runInAsyncScope(() => this.#check(call, incoming))
   }

@@ -11,7 +11,7 @@ import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
 import type { ResumePoint } from '../../core/feeds/history.ts'
 import { askHandler } from '../calls/call.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
-import type { CallerTest } from '../access/dismissals.ts'
+import type { CallerPredicate } from '../access/dismissals.ts'
 import { enter } from '../access/enter.ts'
 import { FollowedActor } from './followed-actor.ts'
 import type { Incoming } from '../incoming.ts'
@@ -96,7 +96,7 @@ export class GatewayFeeds {
     return this.#lifetimeMs * (1 - Math.random() / 10)
   }
   /** Tells the feeds of the callers that pass `test` to reconnect. */
-  dismiss(test: CallerTest): void {
+  dismiss(test: CallerPredicate): void {
     for (const { who, send } of [...this.#open]) if (who !== undefined && test(who)) send({ event: 'again', data: '0' })
   }
   #sendHeartbeats(): void {
