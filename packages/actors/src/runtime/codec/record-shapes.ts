@@ -16,7 +16,7 @@ import type { SharedTable } from './shared-table.ts'
  */
 export const MAX_SHAPES = 1024
 /** Objects with more keys than this are usually dictionaries, so their key list never gets a shape number. */
-export const MAX_KEYS = 24
+const MAX_KEYS = 24
 /** The maximum length of a shape's key list as JSON. */
 const MAX_SHAPE_CHARS = 512
 const FIRST_RECURRENCE = 4
