@@ -1,5 +1,6 @@
 // `serve` starts the requests of one turn of the event loop together. No caller may notice that.
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { execFileSync } from 'node:child_process'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
@@ -50,6 +51,24 @@ test('a call runs even if its caller closes the connection right after sending i
   socket.write(add('a'))
   socket.destroy()
   await expect.poll(items).toEqual(['a'])
+})
+
+test('a call has the address of its caller, also if invalid bytes behind it close the connection', async () => {
+  const addresses: unknown[] = []
+  const { socket } = await connected({ identify: (_, { address }) => void addresses.push(address) })
+  socket.write(`${add('a')}???\r\n`)
+  await expect.poll(() => addresses).toEqual(['127.0.0.1'])
+})
+
+test('no call runs without an address when its connection is reset before the server accepts it', async () => {
+  const addresses: unknown[] = []
+  const { socket, items } = await connected({ identify: (_, { address }) => void addresses.push(address) })
+  const caller = `const socket = net.connect(${socket.remotePort}, '127.0.0.1')
+    socket.write(${JSON.stringify(add('a'))}, () => socket.resetAndDestroy())`
+  execFileSync(process.execPath, ['--eval', caller]) // blocks the server meanwhile
+  connect(socket.remotePort!, '127.0.0.1').end(add('b')).resume()
+  await expect.poll(items).toContain('b')
+  expect(addresses).not.toContain(undefined)
 })
 
 test('each request keeps the async context that instrumentation has given it', async () => {
