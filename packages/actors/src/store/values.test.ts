@@ -158,3 +158,10 @@ test('instances inside asPlain() are stored as plain objects, except those of bu
   expect(() => encode([asPlain([]), new Point()])).toThrow('an instance of Point')
   expect(() => encode(asPlain([new URL('a:b')]))).toThrow('an instance of URL')
 })
+
+test('a key with an escape is read back as it was, whichever keys were read before', () => {
+  for (const key of ['\\', '"', '\n', 'x\\n', 'x\ny', 'C:\\\\', 'C:\\x', '%5C\t', '\u0001é']) {
+    const value = { first: ['100%', 'a\\"\n'], [key]: new Map([[key, { ['__proto__']: key }]]) }
+    expect(encode(decode(encode(value)))).toBe(encode(value))
+  }
+})

@@ -16,6 +16,7 @@ import { MAX_HOLES } from '../core/values/walk.ts'
 import type { JsonText } from './contract.ts'
 import { NotStorable } from './errors.ts'
 import { isText } from './names.ts'
+import { parseJson } from './parse-json.ts'
 
 /** The maximum length of one stored value's JSON text. */
 export const MAX_VALUE_CHARS: number = 16 * 2 ** 20
@@ -83,7 +84,7 @@ function isPlainJson(value: unknown, budget: { left: number }, depth: number): b
 
 /** Decodes a stored value. Throws InvalidCall if it needs a codec, ref hooks or a tag that this program lacks. */
 export function decode(text: JsonText, refs?: RefHooks): unknown {
-  const value: unknown = JSON.parse(text)
+  const value = parseJson(text)
   // skip the walk if there is no tag; match only `"$`, as an operator's `jsonb` functions may have changed the spacing
   return text.includes('"$') ? decodeTree(value, Infinity, tag => storedDecoderOf(tag, refs)) : value
 }
@@ -94,7 +95,7 @@ export function decode(text: JsonText, refs?: RefHooks): unknown {
  */
 export function decodeForDisplay(text: JsonText, standIn: (name: string, content: unknown) => unknown): unknown {
   const refs = { nameOf: () => undefined, refTo: (name: readonly string[]) => standIn('Ref', name.join('/')) }
-  return decodeTree(JSON.parse(text), Infinity, tag => (content: never) => {
+  return decodeTree(parseJson(text), Infinity, tag => (content: never) => {
     try {
       return tag === '$codec' ? standIn(content[0], content[1]) : storedDecoderOf(tag, refs)(content)
     } catch {
