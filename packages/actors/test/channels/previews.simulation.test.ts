@@ -67,6 +67,43 @@ describe.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('wi
     }))
 })
 
+describe.each([
+  ['dropOldest', 1, [199]],
+  ['dropOldest', 100, upTo(200).slice(100)],
+  ['dropNewest', 100, upTo(100)],
+] as const)('with %s and a capacity of %i', (overflow, capacity, kept) => {
+  test("tryReceive finds the values of a burst while the channel's own thread has not paused since", () =>
+    onRings(async cores => {
+      const [home, , poller] = endsOf<number>(cores, { capacity, overflow })
+      await cores.sim.sleep(20)
+      for (const n of upTo(200)) home!.trySend(n)
+      expect(upTo(capacity + 1).map(() => poller!.tryReceive()?.value)).toEqual([...kept, undefined])
+      await cores.sim.sleep(20)
+      expect(home!.tryReceive()).toBeUndefined()
+    }))
+})
+
+test('a value that tryReceive has taken makes room, so that nothing is dropped', () =>
+  onRings(async cores => {
+    const [home, , poller] = endsOf<number>(cores, { capacity: 2, overflow: 'dropOldest' })
+    await cores.sim.sleep(20)
+    for (const n of upTo(3)) home!.trySend(n)
+    expect(poller!.tryReceive()).toEqual({ value: 1 })
+    home!.trySend(3)
+    expect(upTo(3).map(() => home!.tryReceive()?.value)).toEqual([2, 3, undefined])
+    await cores.sim.sleep(20)
+  }))
+
+test('tryReceive finds the value ahead of one that is too large for shared memory, right after further sends', () =>
+  onRings(async cores => {
+    const [home, , poller] = endsOf<string>(cores, { capacity: 4 })
+    await cores.sim.sleep(20)
+    for (const value of ['small', LARGE, 'later']) home!.trySend(value)
+    expect(poller!.tryReceive()).toEqual({ value: 'small' })
+    expect(() => poller!.tryReceive()).toThrow(/cannot reach the next value/)
+    await cores.sim.sleep(20)
+  }))
+
 test('a tryReceive loop takes the whole backlog of a channel that has an overflow policy', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<string>(cores, { capacity: 1_000, overflow: 'dropOldest' })

@@ -121,7 +121,7 @@ export class Home {
    * the sender must wait.
    */
   place(value: HeldValue, hasSlot = false, isTry = false): boolean {
-    this.preview?.interrupt()
+    this.preview?.beforeSend()
     // Hand the value straight to a receiver only if no earlier value waits. One can wait despite queued receivers, if
     // those are selects that other channels have locked.
     const isNext = this.senders.first === undefined && this.buffer.count === 0
@@ -136,6 +136,7 @@ export class Home {
       this.room?.publish()
       if (this.receivers.first !== undefined) this.settle()
       else if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
+      this.preview?.afterSend()
       return true
     }
     if (this.overflow === 'wait') {
@@ -145,8 +146,12 @@ export class Home {
     const sent = takeOffered(value) // a value that is dropped at once still counts as sent
     let dropped = sent
     if (this.overflow === 'dropOldest' && this.buffer.count > 0) {
-      dropped = this.buffer.shift()
+      const { count } = this.buffer
       this.buffer.push(sent)
+      this.preview?.afterSend()
+      this.preview?.beforeDrop()
+      if (this.buffer.count <= count) return true // a try has made room
+      dropped = this.buffer.shift()
     }
     discard(this.core, dropped)
     this.chan.dropped('overflow')

@@ -28,7 +28,7 @@ export class LocalChannelAccess implements ChannelAccess<Wait> {
     const { core, key } = this.#chan
     this.#chan.checkOpen(call)
     if (key !== undefined && owner !== undefined) recordSentTo(core.channels, owner, key)
-    home.preview?.interrupt()
+    home.preview?.beforeSend()
     if (call === 'trySend') home.room?.gauge?.markPolled()
     if (!home.blocked) return this.#sendHeldValue(offer(core, value), call)
     home.peers?.revoke()

@@ -4,6 +4,7 @@
 //
 // Invariants:
 // - The home ends the preview before it changes or takes a value or a sender. It then removes those that tries have taken.
+//   Only a send into the buffer keeps the preview, and extends it, so that the earlier values never go out of sight.
 // - A preview that has no room for a value is sealed, so a try that has emptied it knows that it cannot reach the next one.
 // - The value of a select is alone in its preview, and a try holds the select's claim while it takes that value. The
 //   senders behind it get the next preview.
@@ -39,9 +40,15 @@ const previewRingNameOf = (key: ChannelKey): RingKeyAndCapacity => ({
 interface PublishedPreview {
   readonly hold: RingHold
   readonly gauge: Gauge
-  /** For each previewed value: its waiting sender, unless it is buffered, and the channel ends that its copy pins. */
-  readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[] }[]
+  /** For each previewed value: its waiting sender, unless it is buffered, the channel ends that its copy pins, and its size. */
+  readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[]; readonly bytes: number }[]
+  publishedAt: number
+  bytes: number
+  /** 'whole' if all values that a try may take have been copied, and 'partial' if one did not fit. */
+  state: 'filling' | 'whole' | 'partial'
 }
+
+const hasLostValuesToTries = ({ hold, values }: PublishedPreview): boolean => hold.ring.count < values.length
 
 export class Preview {
   readonly #home: Home
@@ -62,7 +69,31 @@ export class Preview {
   }
   /** Ends a preview from which tries have taken values. A try that has missed leaves it for the next. */
   endIfValuesTaken(): void {
-    if (this.#publishedPreview !== undefined && this.#publishedPreview.hold.ring.received > 0) this.interrupt()
+    if (this.#publishedPreview !== undefined && hasLostValuesToTries(this.#publishedPreview)) this.interrupt()
+  }
+  /** Ends the preview, unless a send can only add to the buffer that it shows. */
+  beforeSend(): void {
+    const shown = this.#publishedPreview
+    const hasWaiters = (this.#home.senders.first ?? this.#home.receivers.first) !== undefined
+    if (shown === undefined || shown.state === 'filling' || hasWaiters || hasLostValuesToTries(shown)) this.interrupt()
+  }
+  /** Shows a value that has entered the buffer at once, as its sender may go on to block this thread. */
+  afterSend(): void {
+    if (this.#publishedPreview?.state === 'whole') this.#extend(this.#publishedPreview)
+    else if (this.#publishedPreview === undefined && this.#home.core.platform.now() >= this.#nextPreviewAt)
+      this.#publish()
+  }
+  /** Hides the oldest value, which the buffer is about to drop. If a try has been faster, that value leaves the buffer here. */
+  beforeDrop(): void {
+    const shown = this.#publishedPreview
+    if (shown === undefined) return
+    const { ring } = shown.hold
+    const scratch = this.#home.core.channels.rings!.remaining
+    if (shown.state !== 'whole' || ring.pop(scratch, shown.values.length - 1) !== 'ok') return this.interrupt()
+    ring.freeTaken()
+    const { pins, bytes } = shown.values.shift()!
+    shown.bytes -= bytes
+    this.#unpinSoon(pins)
   }
   /** Shows the values once the running operation has ended, and ahead of the first try on an end that is being encoded. */
   publishSoon(): void {
@@ -86,11 +117,22 @@ export class Preview {
     const hold = gauge && core.channels.ensureRings().create(entry, INITIAL_PREVIEW_CELLS)
     if (hold === undefined) return gauge?.release()
     if (this.#timer.slot >= 0) core.timers.clear(this.#timer)
-    const shown = (this.#publishedPreview = { hold, gauge: gauge!, values: [] })
-    const isWhole = this.#copyValuesIntoPreview(shown)
-    if (this.#publishedPreview !== shown) return
-    if (!isWhole) hold.ring.seal()
-    gauge!.lend(hold.seats.address, core.platform.thread, 0)
+    const shown: PublishedPreview = {
+      hold,
+      gauge: gauge!,
+      values: [],
+      publishedAt: core.platform.now(),
+      bytes: 0,
+      state: 'filling',
+    }
+    this.#extend((this.#publishedPreview = shown))
+    shown.publishedAt = core.platform.now() // the time for copying must not count as a pause
+    if (this.#publishedPreview === shown) gauge!.lend(hold.seats.address, core.platform.thread, 0)
+  }
+  #extend(shown: PublishedPreview): void {
+    shown.state = 'filling'
+    shown.state = this.#copyValuesIntoPreview(shown) ? 'whole' : 'partial'
+    if (this.#publishedPreview === shown && shown.state === 'partial') shown.hold.ring.seal()
   }
   /** Copies the channel's next values into shared memory. False if it stops at a value that does not fit there. */
   #copyValuesIntoPreview(shown: PublishedPreview): boolean {
@@ -99,24 +141,25 @@ export class Preview {
     const { entries, rings } = core.channels
     const scratch = rings!.outgoing
     let sender = buffer.count === 0 ? senders.first : undefined
-    let bytes = 0
     try {
       for (; sender !== undefined || values.length < buffer.count; sender = sender?.next) {
         const value = sender === undefined ? buffer.at(values.length) : sender.value
         const isSelect = sender !== undefined && (sender.claimAt >= 0 || sender.local !== undefined)
         if (isSelect && values.length > 0) return true
         const isFull =
-          bytes >= MAX_PREVIEW_BYTES || (values.length === INITIAL_PREVIEW_CELLS && buffer.count > MAX_VALUES_TO_MOVE)
+          shown.bytes >= MAX_PREVIEW_BYTES ||
+          (values.length === INITIAL_PREVIEW_CELLS && buffer.count > MAX_VALUES_TO_MOVE)
         if (isFull || sender?.needsHold || isDetached(value)) return false
         sender?.local?.publish()
         scratch.encode(core, packable(value))
-        bytes += scratch.end - scratch.start
+        const bytes = scratch.end - scratch.start
+        shown.bytes += bytes
         // Encoding runs the user's codecs, which may have used the channel and so ended this preview.
         if (this.#publishedPreview !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
           entries.undo()
           return false
         }
-        values.push({ sender, pins: entries.take() })
+        values.push({ sender, pins: entries.take(), bytes })
         if (!isSelect) continue
         hold.seats.setSelectClaim(sender!.claimAt, sender!.claimWord)
         return true
@@ -126,22 +169,22 @@ export class Preview {
       return false // A receiver on this thread may not need the codec that has failed.
     } finally {
       scratch.clear()
-      this.#nextPreviewAt =
-        core.platform.now() +
-        MIN_INTERVAL_MS +
-        values.length / PREVIEW_COPY_RATE_PER_MS.values +
-        bytes / PREVIEW_COPY_RATE_PER_MS.bytes
     }
   }
 
-  #endPreview({ hold, gauge, values }: PublishedPreview): void {
+  #endPreview({ hold, gauge, values, publishedAt, bytes }: PublishedPreview): void {
     const home = this.#home
-    const { entries, rings } = home.core.channels
     this.#publishedPreview = undefined
+    const nextCount = home.buffer.count > MAX_VALUES_TO_MOVE ? INITIAL_PREVIEW_CELLS : values.length
+    this.#nextPreviewAt =
+      publishedAt +
+      MIN_INTERVAL_MS +
+      nextCount / PREVIEW_COPY_RATE_PER_MS.values +
+      bytes / PREVIEW_COPY_RATE_PER_MS.bytes
     gauge.unlist()
     gauge.release()
     const taken = values.splice(0, values.length - hold.ring.abandon())
-    rings!.retire(hold)
+    home.core.channels.rings!.retire(hold)
     if (taken.length > 0 && values.length === 0) this.#nextPreviewAt = 0
     if (taken[0]?.sender === undefined) home.removeFirst(taken.length)
     for (const { sender } of taken) {
@@ -150,9 +193,12 @@ export class Preview {
       home.senders.remove(sender)
       sender.accepted()
     }
-    // Unpinning a channel end may free this very channel, so defer that until its current operation has ended.
-    for (const key of values.flatMap(({ pins }) => pins)) void Promise.resolve().then(() => entries.unpin(key))
+    this.#unpinSoon(values.flatMap(({ pins }) => pins))
     if (taken.length > 0) home.settle()
+  }
+  /** Unpinning a channel end may free this very channel, so that waits until its current operation has ended. */
+  #unpinSoon(pins: readonly ChannelKey[]): void {
+    for (const key of pins) void Promise.resolve().then(() => this.#home.core.channels.entries.unpin(key))
   }
 }
 
