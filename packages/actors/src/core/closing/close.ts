@@ -215,7 +215,7 @@ export class Close {
    * nothing is in transit either. A slow thread counts as busy.
    */
   async #confirmAllThreadsIdle(): Promise<boolean> {
-    const { threads } = this
+    const threads = this.threads.toReversed() // This thread looks last, while the others already do.
     const look = async (flushed: readonly number[]): Promise<(string | undefined)[]> => {
       const marks = await this.#ask<string | undefined>(threads, { stage: 'idle', threads: flushed }, () => true)
       return threads.map(thread => marks.get(thread))
@@ -404,14 +404,19 @@ export class Close {
   }
   #runFinishStageOn(threads: readonly number[]): Promise<Map<number, FinishStageReply>> {
     const graceMs = this.#times.turnsMs.close
-    return this.#ask(threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
-      const { totalMs, lastStallMs } = this.#times
-      if (waitedMs < MIN_LAST_STAGE_MS) return false
-      if (totalMs === 0) return true
-      const isBlocked = waiting.every(thread => this.#isBlocked(thread) && this.#pendingOn(thread) === 0)
-      if (!this.hasHooks) return isBlocked || this.#stalled(waitedMs, ANSWER_TIMEOUT_MS)
-      return lastStallMs === undefined ? isBlocked : this.#stalled(waitedMs, lastStallMs)
-    })
+    // Idle threads send nothing when they stop, so the others may begin before this one.
+    return this.#ask(
+      this.wasIdle ? threads.toReversed() : threads,
+      { stage: 'finish', graceMs },
+      (waitedMs, waiting) => {
+        const { totalMs, lastStallMs } = this.#times
+        if (waitedMs < MIN_LAST_STAGE_MS) return false
+        if (totalMs === 0) return true
+        const isBlocked = waiting.every(thread => this.#isBlocked(thread) && this.#pendingOn(thread) === 0)
+        if (!this.hasHooks) return isBlocked || this.#stalled(waitedMs, ANSWER_TIMEOUT_MS)
+        return lastStallMs === undefined ? isBlocked : this.#stalled(waitedMs, lastStallMs)
+      },
+    )
   }
   /**
    * True if the close's last stage has stalled. The stall may have begun in an earlier stage, so open turns first get
