@@ -67,3 +67,10 @@ test('refuses what is nested too deep, both ways', () => {
   cycle.push(cycle)
   expect(() => toJson(cycle)).toThrow(/nested/)
 })
+
+test('a key with an escape is decoded as it was sent, also after a value whose key is a backslash', () => {
+  for (const key of ['\\', '"', '\n', '\\', '\t']) {
+    const value = { first: 1, [key]: 2 }
+    expect(fromJson(toJson(value))).toEqual(value)
+  }
+})

@@ -4,6 +4,7 @@
 // - `fromJson(toJson(x))` equals `x`, or what its `toJSON()` returns. `toJson` throws for a value that it cannot encode.
 // - An unknown tag is left unchanged, because the other side may be newer.
 // - Plain data is not copied.
+import { parseJson } from './parse-json.ts'
 import { decodeTree, TAGS, typeOf } from './tags.ts'
 
 /** The maximum nesting depth of a value. The receiver rejects deeper values. */
@@ -30,7 +31,7 @@ export function toJson(value: unknown, path: string = 'arguments'): string {
 
 /** Decodes tagged JSON. Throws if the text is invalid, or nested deeper than `maxDepth`. */
 export function fromJson(text: string, maxDepth: number = Infinity): unknown {
-  const value: unknown = JSON.parse(text)
+  const value = parseJson(text)
   // each level takes two characters, so a short text without tags needs no walk
   return text.length > 2 * maxDepth || /"(\$|\\u0024)/.test(text) ? decodeTree(value, maxDepth) : value
 }

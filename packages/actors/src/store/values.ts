@@ -16,7 +16,7 @@ import { MAX_HOLES } from '../core/values/walk.ts'
 import type { JsonText } from './contract.ts'
 import { NotStorable } from './errors.ts'
 import { isText } from './names.ts'
-import { parseJson } from './parse-json.ts'
+import { parseJson } from '../client/parse-json.ts'
 
 /** The maximum length of one stored value's JSON text. */
 export const MAX_VALUE_CHARS: number = 16 * 2 ** 20

@@ -1,6 +1,7 @@
 // Refuses to give a run's result to a caller that has asked for other work under the same key.
 //
 // Invariant: inputs are compared as they are stored, whatever the order of their properties.
+import { parseJson } from '../client/parse-json.ts'
 import { KEY_REUSED } from '../core/actors/repeat.ts'
 import { Refusal } from '../core/errors.ts'
 import type { JsonText } from '../store/contract.ts'
@@ -26,7 +27,7 @@ async function firstInputOf(store: RunStore): Promise<JsonText | undefined> {
 }
 
 function withSortedKeys(text: JsonText): string {
-  return JSON.stringify(JSON.parse(text), (_, value: unknown) =>
+  return JSON.stringify(parseJson(text), (_, value: unknown) =>
     typeof value !== 'object' || value === null || Array.isArray(value)
       ? value
       : Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1))),

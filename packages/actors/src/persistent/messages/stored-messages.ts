@@ -1,6 +1,7 @@
 // Lists, retries and deletes stored messages, for operators.
 //
 // Invariant: these functions wake no key, and need none of the user's code. They reject at once if the store is down.
+import { parseJson } from '../../client/parse-json.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import type { JsonText, ListedMessage, MessageId, MessageKind, MessageQuery, Page } from '../../store/contract.ts'
 import type { CallBody, EventBody } from './message-body.ts'
@@ -37,7 +38,7 @@ export function deleteMessage(by: Sends, { group, key, name }: MessageId): Promi
 }
 
 function infoOf({ group, key, name, kind, body, due, ready, rule, tries, error }: ListedMessage): MessageInfo {
-  const parsed = JSON.parse(body) as CallBody | EventBody
+  const parsed = parseJson(body) as CallBody | EventBody
   const [method, args] = 'event' in parsed ? [parsed.event, [parsed.data]] : [parsed.method, parsed.args]
   return {
     ...{ group, key, name, kind, method, args: JSON.stringify(args), due, tries, error },

@@ -4,6 +4,7 @@
 // - An entry is written when the run comes to its step, and has an `order` once the step has ended. The workflow's
 //   function gets outcomes in that order, in the first execution and in each replay.
 // - This is a stored format: only add to it.
+import { parseJson } from '../../client/parse-json.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import type { ReceiptAddress } from '../../core/actors/ref.ts'
 import { InvalidCall, describeValue, Refusal } from '../../core/errors.ts'
@@ -241,7 +242,7 @@ export function timelineQuery({ after = 0, limit = Infinity }: TimelineOptions =
 
 /** Turns the text of an entry's row into what the timeline shows. It needs no codec of the values in it. */
 export function timelineEntryOf(text: JsonText, withValue = false): TimelineEntry {
-  const entry = JSON.parse(text) as JournalEntry
+  const entry = parseJson(text) as JournalEntry
   const {
     index,
     kind,
