@@ -194,7 +194,7 @@ export class KeyLifecycle {
   #start(serve: () => void): void {
     const { cell, behavior, storedState, data, startReminders } = this.#activation
     const started = (): void => {
-      // After a timeout, the `started` hook may set a handler's timer again from the state, replacing the old one.
+      // If this actor has restarted after a turn's timeout, timers that `started` sets replace the inherited ones.
       replaceEarlierTimers(cell, this.#why, this.#activation.hasInheritedWork)
       if (this.#mayServe(this.#ownership.started(this.#conditions))) serve()
     }

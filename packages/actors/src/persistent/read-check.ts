@@ -5,7 +5,7 @@
 import type { Activation } from './activation.ts'
 
 export class ReadonlyOwnershipCheck {
-  /** How many queued messages may be answered from memory, as they arrived before the latest check at the store. */
+  /** How many queued messages arrived before the store last confirmed this actor's owner, so may read from memory. */
   covered = 0
   readonly #activation: Activation
   #isReading = false
@@ -14,7 +14,7 @@ export class ReadonlyOwnershipCheck {
     this.#activation = activation
   }
 
-  /** True if the next readonly call may be answered from memory. Else checks that this process owns the key. */
+  /** True if the next readonly call may be answered from memory. If not, asks the store who owns the actor's key. */
   tryPermitRead(): boolean {
     if (this.#isReading) return false
     if (this.covered > 0) return true

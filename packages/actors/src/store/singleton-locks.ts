@@ -9,7 +9,7 @@ import { type LockAnswer, LOCK_MS, type LockRequest, PIN_MS } from './process-ta
 /** The group name under which the store's lock table holds the locks of singletons, each keyed by its name. */
 const SINGLETON_LOCK_GROUP = '~singleton'
 
-/** A singleton moves to another node without its lock. Its old node gives the lock up within this time. */
+/** How long a singleton that has moved to another node may wait until its old node releases the singleton's lock. */
 const LOCK_HANDOVER_MS = PIN_MS + LOCK_MS
 
 /** This process's place in the queue for a singleton's lock. `lost` is returned once, after another process took it. */
@@ -20,7 +20,7 @@ export class SingletonLocks {
   readonly #firstPresenceView = Promise.withResolvers<void>()
   #isOnlyProcess = false
 
-  /** Returns whether this process holds a singleton's lock. Its shard calls this every second, even while it runs. */
+  /** Returns whether this process holds a singleton's lock. It is polled each second, also while that actor runs. */
   async lockStatusOf(name: string, now: number): Promise<SingletonLockStatus> {
     const place = this.#lockRequestByName.get(name) ?? { askedAt: now, standing: 'behind' }
     this.#lockRequestByName.set(name, place)

@@ -66,13 +66,13 @@ function isPlainJson(value: unknown, budget: { left: number }, depth: number): b
     return false
   if (--budget.left < 0 || 'toJSON' in value) return false
   if (isArray) {
-    // This finds a named property, and the loop a hole. Listing the keys instead would make a string of each index.
+    // Rejects arrays with named properties; the loop rejects holes. `Object.keys` would make a string of each index.
     if ((budget.left -= value.length) < 0 || Object.values(value).length !== value.length) return false
     for (let at = 0; at < value.length; at++) if (!isPlainJson(value[at], budget, depth + 1)) return false
   } else {
     let isFirst = true
     for (const key in value) {
-      // an object that would be mistaken for a tag
+      // an object whose only key starts with `$` would be mistaken for one of the stored format's type tags
       if (isFirst && key.startsWith('$') && Object.keys(value).length === 1) return false
       isFirst = false
       budget.left -= 1 + (key.length >> 8)

@@ -200,7 +200,7 @@ export class Run implements StepOwner, EndingRun {
     const { store } = this
     const { id, version, beganAt, firstBeganAt = beganAt! } = store.state
     const { asyncContext, replayedGlobals } = store.keyData.core.platform
-    // unsafe code makes the run stuck, but not during a replay, so that `resume` accepts what it has already done
+    // Unsafe workflow code halts the run as stuck, except while replaying its history, so that `resume` can go on.
     const objectTo = (why: string): void => void (this.#isMuted || store.state.isCancelled || this.getStuck(why, true))
     return {
       id,

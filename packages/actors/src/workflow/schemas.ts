@@ -24,7 +24,7 @@ const isInteger = (value: unknown, min: number, max: number): boolean =>
 
 const REDACTED_REASON = 'the reason stays on the server'
 
-/** Hides a run's error text from HTTP callers, unless it is an application's refusal. `rejected` may wrap any error. */
+/** Hides a run's error text from HTTP callers, except an application's refusal. Code `rejected` may wrap any error. */
 function withoutInternalError<T extends Pick<RunInfo, 'error'>>(from: T): T {
   const { error } = from
   const isInternal = error !== undefined && (error.code === 'rejected' || isInternalRefusal(error))

@@ -19,7 +19,7 @@ hostFinders.set('replicated', {
     })
     return found === 'exists' ? keyed(by, inner, groupProxy, group).at(CALL) : undefined
   },
-  // Builds the replica's behavior name as a string, as most behaviors that are looked up cannot be wrapped as replicas.
+  // Looks the replica group's supervisor up by a hand-built name, as wrapping most behaviors as replicas would fail.
   runs: async (by: LookupContext, behavior, group) =>
     (await by.lookup({ name: `warden(replica(${behavior}))` } as never, group)) !== undefined,
 })

@@ -10,7 +10,7 @@ import { CALL, STALE } from './replica-client.ts'
 
 type ReadonlyKeyRequest = NonNullable<KeyHostOptions['read']>
 
-/** True for a call of the actor's own handler. False for one of `replicas(ref)`, whose method may share its name. */
+/** True if a call is for the actor's own handler, and not for a `replicas(ref)` admin method of the same name. */
 export const isReadonlyHandlerCall = ({ call: { hostKey = CALL } }: ReadonlyKeyRequest): boolean =>
   hostKey === CALL || hostKey === STALE
 

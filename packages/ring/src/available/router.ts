@@ -84,7 +84,7 @@ interface Call {
  * owner.
  */
 const MAX_HOPS = 2
-/** The hop count for a message from a shard's new owner to the node with its data, which forwards it once at most. */
+/** The hop count of a message that a shard's new owner passes to the node with its data. One more hop may follow. */
 const TO_SOURCE = MAX_HOPS + 1
 /** The method by which a node reports that it has run calls for the key's shard. */
 const SERVED = '~served'
@@ -116,8 +116,8 @@ export class Router {
   /** The shards for which this node has run calls that are not readonly, or was told of some, each with one of its keys. */
   readonly #served = new Map<number, string>()
   /**
-   * The shards that this node has taken while it reached all nodes, so that their followers hear all events here. One
-   * that goes to another node stays until a heartbeat has passed without a call, which the value records.
+   * The shards that this node began to serve while it reached all nodes, so their subscribers get all events here. A
+   * shard that moves away stays listed until a heartbeat interval has passed without a call, which the value tracks.
    */
   readonly #exclusivelyServedShards = new Map<number, 'called' | 'quiet'>()
   #canReachAllNodes = false
@@ -171,7 +171,7 @@ export class Router {
     ))
       heir.tell.run(MAX_HOPS, key, SHARE_FOLLOWERS_METHOD, followers)
   }
-  /** Redirects outside subscribers to a key's new node, once no more calls for it come here. Runs at each heartbeat. */
+  /** At each heartbeat, redirects HTTP and program subscribers to a key's new node, once its calls stop coming here. */
   handOverListeners(): void {
     for (const [shard, activity] of this.#exclusivelyServedShards) {
       if (this.#routes.get(shard) === this.#host.node) continue
@@ -263,7 +263,7 @@ export class Router {
     const current = this.#routes.get(shard)
     // a node without a replica cannot tell which owner is behind, but the first owner can
     if (current === first || this.#host.copyOf(shard) === undefined) return this.#setRoute(shard, first)
-    // A host that has just started takes the route at once: it forwards calls to the data's node until it catches up.
+    // A node that has just started serves its shard at once: until it has the data, it forwards calls to one that has.
     if (current === undefined && first === this.#host.node) return this.#setRoute(shard, first)
     // The current node is leaving, so switch now: the next owner itself passes messages on until it has caught up.
     if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current))
@@ -330,8 +330,8 @@ export class Router {
     return reply
   }
   /**
-   * Returns this node, unless a new owner has chosen it as the source and another node serves the shard, and so has its
-   * followers. During a leave, that node may lack the data.
+   * Chooses the node for a message at its hop limit: this one, unless the shard's new owner has sent it here for the
+   * data while another node serves the shard and has its subscribers. During a leave, that node may lack the data.
    */
   #finalDestinationNode(hops: number, key: string): string {
     const shard = slotOf(key, this.#host.settings.shards)
@@ -352,8 +352,8 @@ export class Router {
     if (this.#exclusivelyServedShards.get(shard) === 'quiet') this.#exclusivelyServedShards.set(shard, 'called')
   }
   /**
-   * Stops the key's actor here, and passes the stop on to the node `to`. The first host also sends it to all other nodes,
-   * as one that has served the key before may still have some of the sender's messages.
+   * Stops the key's actor here, and forwards the stop request to the node `to`. The first node to get it also sends it
+   * to all others, as one that has served the key before may still have some of the sender's messages.
    */
   #stopKeyAndForward(
     ctx: Context,

@@ -46,7 +46,7 @@ import { reopeningsOf } from './keys/reopen-keys.ts'
 
 /** A reserved method name that asks the shard proxy for the ref of a key's replicated actor. */
 export const FIND_HOST = '~host'
-/** The call that makes a proxy look for a key's host. It has only `handler` until the shard says it is readonly. */
+/** The call for which a key's actor is being located. Only `handler` is sent until the shard says it is readonly. */
 export interface HostLookupCall {
   readonly handler: string
   readonly call?: RoutedCall
@@ -75,7 +75,7 @@ export const NoShard = refusal('no-shard')
 const SHARD_OUTAGES = [NodeLost, ThreadLost, ActorStopped, SystemClosed, MoveInDoubt, Expired]
 /** The delay between two attempts to get the ref of a key's replicated actor from its shard. */
 const RETRY_DELAY_MS = 20
-/** A readonly call is retried after this time, as its shard may have moved and left it on a node that is now lost. */
+/** A readonly call to a key's shard is retried after this time, as it may be stranded on a node that has failed. */
 const UNKNOWN_KEY_READ_DEADLINE_MS = 45_000
 /** A deadline that is further away than this counts as none. */
 const MAX_DEADLINE_MS = 86_400_000
@@ -158,7 +158,7 @@ function forwardToHost(ctx: Ctx, ref: UntypedRef, how: string, method: string, a
   return deferReply(ctx, Promise.resolve(delivery))
 }
 
-/** Replies for a key that does not exist, then stops the proxy, or callers could create any number of proxies. */
+/** Replies for a key that does not exist, and stops this per-key forwarding actor, or such actors would pile up. */
 function reply(ctx: Ctx, answer: UnknownKeyAnswer): Later<unknown> {
   stopIfIdle(ctx, ctx.self as AnyRef).catch(() => {}) // the system is closing
   const later = ctx.later<unknown>()

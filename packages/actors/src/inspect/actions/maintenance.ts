@@ -90,7 +90,7 @@ export async function deleteReplicated(cluster: Cluster, group: string): Promise
   }
 }
 
-/** Chooses the node for a maintenance action. Among equals it avoids `leaving`, and prefers the dashboard's node. */
+/** Chooses the node for a maintenance action. In a tie it avoids the node `leaving`, and prefers the dashboard's. */
 async function chooseNode(cluster: Cluster, leaving: string | null = null): Promise<ThreadPlace> {
   const { answers, unanswered } = await cluster.askAll('replicaStatus', null)
   const rank = (node: string, isCounting: boolean): number => (isCounting ? 2 : 0) + (node === leaving ? 0 : 1)

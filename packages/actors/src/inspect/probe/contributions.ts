@@ -87,7 +87,7 @@ export function refOf(cell: Cell): ActorRef {
   return groupRefOf(cell)?.bound(undefined) ?? new ActorRef(cell.address, undefined)
 }
 
-/** Ranks the replicas of one group by their last decided slot, and a leader by a half more. Other actors have rank 0. */
+/** Ranks a replica by how current it is: its last decided log slot, plus 0.5 if it leads. Other actors rank 0. */
 export function rankOf(by: Sends, cell: Cell): number {
   const [one] = contributors(by, [cell], 'replica')
   const replica = one?.hooks.replica(one.actor)

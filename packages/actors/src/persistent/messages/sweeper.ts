@@ -95,7 +95,7 @@ export class Sweeper {
   async #wake({ group, key }: ActorKey, now: number): Promise<void> {
     const open = this.#openWakes
     const [retries, task] = [retryLogOf(this.#core), `wake a key of '${group}' for its stored messages`]
-    // A singleton may be waiting for another process to end, and its messages are then left to that process.
+    // A singleton (key '') may be waiting for another process to end, so its wake takes the group's whole wake limit.
     const weight = key === '' && this.isShared() ? MAX_OPEN_WAKES : 1
     open.set(group, (open.get(group) ?? 0) + weight)
     try {

@@ -47,7 +47,7 @@ export class StoredTellOrder {
   constructor(activation: Activation) {
     this.#activation = activation
   }
-  /** Creates the tell order of a key on activation, or returns undefined if no tell of it can be failing. */
+  /** Creates the tracker that keeps a starting actor's stored tells in order. Undefined if none can be failing. */
   static of(activation: Activation, { receipts }: Claimed): StoredTellOrder | undefined {
     const mayFail =
       receipts.some(({ name }) => name === FAILING_TELLS_RECEIPT.name) || activation.probation?.hasSetAside === true
@@ -61,8 +61,8 @@ export class StoredTellOrder {
   }
 
   /**
-   * Updates the senders' queues for a page of tells. Returns undefined if that needs no read. No tell may start
-   * meanwhile.
+   * Reloads the per-sender queues of stored tells if `page`, just read from the inbox, needs it. Returns undefined if
+   * it does not. No tell may start during the reload.
    */
   prepare(page: readonly StoredMessage[]): Promise<void> | undefined {
     const firsts = new Set(page.flatMap(message => firstTellOf(this.#senderQueues.get(senderOf(message) ?? '')) ?? []))
@@ -143,7 +143,7 @@ export class StoredTellOrder {
     }
     if (shortened.size > 0) this.#releaseHeldTells(shortened, changes)
   }
-  /** For each sender's queue whose failing tell is gone, makes the next page of held tells due. */
+  /** Once a sender's failing tell is gone, schedules the next batch of the tells that were held back behind it. */
   #releaseHeldTells(lines: Iterable<SenderQueue>, changes: Changes): void {
     const now = this.#activation.data.now()
     for (const line of lines) {

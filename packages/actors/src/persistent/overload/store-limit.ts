@@ -14,13 +14,13 @@ export const QUEUE_MS = 200
 const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
-/** A store whose fastest round trip takes this long counts as distant, and keeps at least FIRST_LIMIT. */
+/** A store whose fastest round trip takes this long is distant, and may always have FIRST_LIMIT open operations. */
 const DISTANT_STORE_ROUND_TRIP_MS = 100
 /**
  * A nearby store counts as distant once even its unloaded round trip takes this long, which queueing cannot explain.
  */
 const BECAME_DISTANT_ROUND_TRIP_MS = 275
-/** For how many batches a quick batch is evidence of the store's capacity, and up to what multiple of its load. */
+/** The store's capacity is estimated from this many recent batches, each extrapolated by at most the factor below. */
 const RECENT_BATCH_COUNT = 8
 const MAX_LOAD_EXTRAPOLATION_FACTOR = 4
 
@@ -37,7 +37,7 @@ export class StoreLimit {
   #unloadedRoundTripMs = Infinity
   /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
   readonly #measuredCapacities: number[] = []
-  /** A load that the store has been shown to handle. It overrides lower estimates from the averages. */
+  /** A number of concurrent operations that the store has been shown to handle. It overrides lower estimates. */
   #safeLoad = 0
 
   /** The operations per ms that the store seems able to do. It is Infinity until a load has slowed the store down. */

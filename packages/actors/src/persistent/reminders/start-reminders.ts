@@ -28,8 +28,8 @@ export class StartReminders {
   }
 
   /**
-   * Adapts a change that `remind` makes. A handler that sets the same rule again must not drop overdue times.
-   * `isRelative`: its time counts from now.
+   * Adapts a reminder that `remind` is about to store: if a handler sets the same schedule again, its overdue times are
+   * kept. `isRelative` is true if the reminder's time counts from now.
    */
   adapt(change: MessageChange, isRelative: boolean): MessageChange {
     if (this.#activation.isStarting && isRelative) (this.#relativeReminders ??= new Set()).add(change)

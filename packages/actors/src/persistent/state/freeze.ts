@@ -18,8 +18,8 @@ const THROWING_MUTATORS: PropertyDescriptorMap = Object.fromEntries(
 )
 
 /**
- * The value must have no cycle. Adds what it does not freeze to `unfrozen`: bytes, instances of other classes, and Dates,
- * whose 16 setters would take 4 µs to replace.
+ * Deeply freezes a value, which must have no cycle. Adds what it does not freeze to `unfrozen`: bytes, instances of
+ * other classes, and Dates, whose 16 setters would take 4 µs to replace.
  */
 export function freeze(value: unknown, refs: RefHooks, unfrozen: object[]): void {
   if (typeof value !== 'object' || value === null) return
@@ -36,8 +36,8 @@ export function freeze(value: unknown, refs: RefHooks, unfrozen: object[]): void
 }
 
 /**
- * Returns what decoding the value's stored text would, in a fraction of the time. Throws NotStorable for an instance that
- * only `asPlain` around it has let into the store.
+ * Returns an unfrozen deep copy, equal to storing and loading the value but much faster. Throws NotStorable for a class
+ * instance that could be stored only because `asPlain` had wrapped it.
  */
 export function mutableCopy(value: unknown, refs: RefHooks): unknown {
   if (typeof value !== 'object' || value === null) return value
@@ -57,11 +57,11 @@ export function mutableCopy(value: unknown, refs: RefHooks): unknown {
   if (prototype === Uint8Array.prototype) return new Uint8Array(value as Uint8Array)
   if (refs.nameOf(value) !== undefined) return value
   const codec = serializerOf(value)
-  // After its module has been evaluated again, the codec's name leads to the new class.
+  // Look the codec up by name: if its module has been reloaded, the copy must be an instance of the new class.
   if (codec !== undefined)
     return codecNamed(codec.tag)!.unpack(mutableCopy(codec.pack(value, undefined), refs), undefined)
   const native = nativeOf(value, prototype)
-  // The properties of an error may have cycles, and values that the store leaves out.
+  // Copy errors and unknown types by encoding them: their properties may have cycles, or values that are not stored.
   if (native === undefined || (native.deep && native.whole)) return decode(encode(value, refs), refs)
   const parts = mutableCopy(native.parts(value), refs) as unknown[]
   return native.deep ? native.fill(native.empty?.(parts, String), parts) : native.make(parts)

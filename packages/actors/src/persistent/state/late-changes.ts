@@ -58,7 +58,7 @@ export class LateChanges {
     const { cell, transactions, storedState, refs } = this.#activation
     const { open, foreign } = transactions
     if (open === undefined) this.freeze()
-    // This code outside a turn has sent a message. Let it change a copy, so that the commit fails and drops that too.
+    // Code outside any turn has sent a message. Give it a mutable state: a change then fails the commit of that send.
     else if (open.isImplicit && this.#canFreezeState && cell.state === this.#frozenState) this.thaw()
     if (foreign === undefined || cell.state === this.#frozenState) return cell.state
     if (this.#stateReadOutsideTurn !== undefined) return this.#stateReadOutsideTurn.state
@@ -92,7 +92,7 @@ export class LateChanges {
   checkUnchangedAfterJointRead(handler: string, before: string | undefined): void {
     if (this.#hasChangedFrom(before)) throw this.#readonlyViolationError(handler)
   }
-  /** Throws if code outside turns has changed the state, so that what it has sent meanwhile is dropped, too. */
+  /** Throws if code outside any turn has changed the state, so that the messages it has sent are dropped too. */
   checkUnchangedBeforeImplicitCommit(): void {
     const { cell, storedState } = this.#activation
     const isThawed = this.#canFreezeState && cell.state !== this.#frozenState
@@ -119,7 +119,7 @@ export class LateChanges {
     const text = this.#activation.storedState.currentText()
     return text !== before && text === this.#activation.storedState.currentText()
   }
-  /** Notes the contents of what is not frozen. Returns true if they have changed since the last call, or cannot be stored. */
+  /** Records the state's parts that cannot be frozen. True if they changed since the last call, or are not storable. */
   #updateContents(): boolean {
     const { behavior, cell, refs } = this.#activation
     if (this.#canFreezeState && this.#unfrozenParts.length === 0) return false

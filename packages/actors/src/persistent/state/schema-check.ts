@@ -12,7 +12,7 @@ import type { StateOwner, StoredState } from './stored-state.ts'
 
 export class SchemaCheck {
   readonly #schema: Schema
-  /** The path to the schema's part of the state, inside all wrappers. */
+  /** The path to the part of the state that the schema describes, below the fields that wrapping behaviors add. */
   readonly #path: FieldPath
   readonly #owner: StateOwner
   readonly #state: StoredState

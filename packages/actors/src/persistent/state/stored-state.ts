@@ -247,7 +247,7 @@ export class StoredState {
     if (this.#behavior.snapshot === undefined && this.#behavior.restore === undefined) this.rollBack()
     else unshareInitialState(cell)
   }
-  /** Starts tracking which fields a new actor's state has. Pass that state and its plain form `fresh` if known. */
+  /** Starts tracking which fields of the initial state are absent. `first` is that state, `fresh` its plain form. */
   #track(fresh?: unknown, first?: unknown): void {
     if (this.#describe !== undefined) return
     const { group, thread } = this.#owner

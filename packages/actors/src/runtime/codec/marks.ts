@@ -23,8 +23,8 @@ export function isNamedArray(entries: readonly unknown[]): boolean {
   return entries.length > 3 && entries[1] === 'length' && entries.at(-2) === 'length'
 }
 /**
- * True if an ENTRIES mark encodes an object without a prototype. Such a mark is empty, or starts with a copy of its first
- * key as an ODD_STRING, whose value the real one overwrites. So 0.8.0 reads an ordinary object with the same content.
+ * True if an encoded list of keys and values (tag ENTRIES) stands for an object without a prototype. It is then empty,
+ * or repeats its first key, first as an ODD_STRING whose value is overwritten. So 0.8.0 reads an equal ordinary object.
  */
 export function isNullPrototypeObject(entries: readonly unknown[]): boolean {
   return (

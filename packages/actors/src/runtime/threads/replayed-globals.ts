@@ -23,7 +23,7 @@ interface TemporalApi {
   }
 }
 
-/** Tags a function that wraps a global. Wrappers inherit it, so two copies of this module wrap each other only once. */
+/** Tags the wrappers of time and random globals. It is inherited, so two copies of this module wrap only once. */
 const REPLAY_WRAPPER_TAG = Symbol('replayed')
 const PROMISE_RACE_METHODS = ['race', 'any'] as const
 /** The clocks of `Temporal.Now`, each with the method that converts a ZonedDateTime to its result. */
@@ -35,19 +35,19 @@ const TEMPORAL_CLOCKS = Object.entries({
   plainTimeISO: 'toPlainTime',
 })
 /**
- * The sources of random bytes are not replayed: a library may pool their bytes, and would then repeat ids to other
- * code.
+ * Functions whose results a workflow's replay does not repeat, unlike `Math.random`: a library may pool their bytes,
+ * and would then hand duplicate ids to other code.
  */
 const RANDOM_BYTE_FUNCTIONS = ['randomBytes', 'randomInt', 'randomFillSync'] as const
 const asyncContextHolder = { asyncContext }
 
-/** The replayed time and random numbers of the synchronous call that is running. */
+/** The repeatable time and random numbers that the workflow code now running synchronously gets from the globals. */
 let valuesOfSyncCall: ReplayedValues | undefined
 /** How many workflow functions are running. At 0, reads of time and random numbers skip the async context lookup. */
 let runningWorkflowCount = 0
-/** Restores the global `Date`, after it has been replaced by a getter for a workflow's replayed time. */
+/** Restores the global `Date`, after it has been replaced by a getter that gives workflows their recorded time. */
 let restoreDate: (() => void) | undefined
-/** Maps each original or fake `Date` constructor to its wrapper that returns replayed time. */
+/** Maps each real or fake `Date` constructor to its wrapper, which gives workflows their recorded time. */
 const replayWrapperByDate = new WeakMap<DateConstructor, DateConstructor>()
 
 function currentReplayedValues(): ReplayedValues | undefined {
@@ -80,7 +80,7 @@ export const replayedGlobals: ReplayedGlobals = {
     if (RANDOM_BYTE_FUNCTIONS.filter(name => wrapToReportRandomBytes(nodeCrypto(), name)).length > 0)
       updateNamedImports()
   },
-  // avoids `randomBytes`, whose use in a workflow would be reported
+  // avoids `randomBytes`, which is reported as an error in a workflow, as a replay cannot repeat its result
   newSecret: () => nodeCrypto().generateKeySync('aes', { length: 128 }).export().toString('base64url'),
   hash: text => nodeCrypto().hash('sha256', text),
 }
@@ -172,7 +172,7 @@ function replaceDate(): void {
   })
 }
 
-/** Wraps `Date` to return replayed time. It looks the time up at each call, as a module may keep the wrapper. */
+/** Wraps `Date` to give workflows their recorded time. It checks at each call, as a module may keep the wrapper. */
 function createReplayingDate(outer: DateConstructor): DateConstructor {
   const known = originalDateByWrapper.has(outer) ? outer : replayWrapperByDate.get(outer)
   if (known !== undefined) return known

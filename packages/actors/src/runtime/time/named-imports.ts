@@ -2,7 +2,7 @@
 import * as timers from 'node:timers'
 import * as timerPromises from 'node:timers/promises'
 
-/** Makes named imports of Node's modules see replaced exports. Those of timers must not keep a test's fakes. */
+/** Makes named imports of Node's modules see patched exports, except fake timers, which would outlive their test. */
 export function updateNamedImports(): void {
   const modules = [timers, timerPromises] as unknown as { readonly default: object }[]
   const fakes = modules.flatMap(({ default: exports, ...imports }) =>

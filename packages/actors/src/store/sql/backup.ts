@@ -64,7 +64,7 @@ async function backUpSqliteFile(from: string, draft: string): Promise<void> {
   }
   const copy = new DatabaseSync(toNamespacedPath(draft))
   try {
-    // Mark the file as a backup: copied over the original, it has the same inode, so only this shows the restore.
+    // Mark the file as a backup, to detect a restore: copied over the live database, it would keep that file's inode.
     copy.exec(`${DISABLE_WAL_PRAGMAS}; update store set origin = 'at a backup'`)
   } finally {
     copy.close()

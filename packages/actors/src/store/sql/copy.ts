@@ -81,7 +81,7 @@ export async function copySnapshot(from: PostgresDescription, target: CopySide):
     await source.query('set local statement_timeout = 0; set local idle_in_transaction_session_timeout = 0')
     await checkKnownFormat('backupStore', source)
     for (const table of TABLES) await copyTable(table, source, target)
-    // PostgreSQL sequences ignore snapshots, so the counter read now is above all numbers that were copied
+    // PostgreSQL sequences ignore snapshots, so the store's counter, read now, exceeds all numbers in the copied rows
     await target.commit(await source.counter(), 'at a backup')
   } finally {
     source.close()

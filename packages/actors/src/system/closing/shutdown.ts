@@ -215,7 +215,7 @@ export class Shutdown {
       messages,
       isPlainClose: this.cause === undefined && !this.#isLeave,
       isIdleExit: this.cause === 'idle',
-      // A process that exits because it is idle has no job goroutine to finish, only services that wait.
+      // An idle process has no working goroutines to wait for when it exits, only ones that wait for input.
       finishesJobs: messages === 'handle' && this.cause !== 'idle' && !this.#core.closeStages.endsJobs,
       threads,
       hooksOn,
@@ -230,7 +230,7 @@ export class Shutdown {
 const pendingMessagePolicy = (drain = true, deadline?: number): Ending['messages'] =>
   !drain ? 'drop' : deadline === 0 ? 'drop and log' : 'handle'
 
-/** Programs compute a leave's deadline from the time that is left, so a deadline that has passed must still work. */
+/** Validates the time for moving actors off a node. A negative one counts as 0, as programs pass their time left. */
 function timeToMove(call: string, deadline: number): number {
   const ms = typeof deadline === 'number' ? Math.max(0, deadline) : deadline
   checkTimeout(call, 'deadline', ms)

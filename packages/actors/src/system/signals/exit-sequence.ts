@@ -60,7 +60,7 @@ export interface ExitingProcess {
 
 /** Below the 30 s that Kubernetes, ECS and Heroku allow. */
 const DEFAULT_DEADLINE_MS = 25_000
-/** After a signal, actors move after this time even if HTTP requests still run. `docker stop` allows only 10 s. */
+/** How long a shutdown waits for HTTP requests before it moves actors to other nodes. `docker stop` allows 10 s. */
 const REQUEST_WAIT_BEFORE_MOVES_MS = 1_000
 const MAX_DEADLINE_MS = 2 ** 31 - 1
 const CLOSED_EARLY =

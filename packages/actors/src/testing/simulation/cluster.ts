@@ -33,8 +33,8 @@ export interface SimClusterOptions
    */
   readonly paths?: boolean | 'among strangers'
   /**
-   * Gives each node a `dataDir`. With 'on demand', the hosts of data start with a node only once some disk is in use, so
-   * that a test without durable actors takes no steps for them.
+   * Gives each node a `dataDir`. With 'on demand', a node starts its disk storage services only once some disk is in
+   * use, so that a test without durable actors spends no simulation steps on them.
    */
   readonly disks?: 'from the start' | 'on demand' | undefined
   /** The names of the first nodes, if they are not a, b, c and so on. */

@@ -149,7 +149,7 @@ export class Disturber {
   }
   async #addGuest(): Promise<void> {
     const cluster = this.#cluster!
-    // An added node with data on disk rejoins under its old name, or each leave would cost a group a durable replica.
+    // Reuse the last added node's name if it has data on disk, or each leave would lose a replica's data for good.
     const last = this.#guests.at(-1)?.name
     const hasData = this.#scheduler.disks.paths.some(path => path.startsWith(`${dataDirOf(last ?? '')}/`))
     const joined = cluster.join(cluster.nodes[0]!.world.count, hasData ? last : `guest${this.#guests.length + 1}`)

@@ -10,7 +10,7 @@ import type { TryOut } from './replay.ts'
 import { planRetry } from '../retries/retry-plan.ts'
 import type { RunStore } from '../run-store.ts'
 
-/** Loads a run's journal. If a retry does not fit the code or needs `force`, it is kept, and `mismatch` says why. */
+/** Loads a run's journal, rewound for a pending retry. If that is refused, it stays whole and `mismatch` says why. */
 export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Journal & { readonly mismatch?: string }> {
   const { keyData } = store
   const rows = await keyData.readRows({ limit: Infinity })

@@ -48,7 +48,7 @@ export async function retry(run: Resident, options: RetryOptions = {}): Promise<
   return true
 }
 
-/** Refuses a retry that would skip compensated steps. A child that its parent retries gets stuck (rewind.ts). */
+/** Refuses a retry that would skip steps that may have been undone. A child run gets stuck instead (rewind.ts). */
 async function refuseIfCompensated({ keyData, state }: Resident): Promise<void> {
   const rows = await keyData.readRows({ limit: Infinity })
   const journal = readJournal(rows, text => keyData.decodeDetached(text), state.retries)

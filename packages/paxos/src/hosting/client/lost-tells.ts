@@ -26,7 +26,7 @@ export function rejectCall(ctx: ProxyContext, call: Partial<PendingWrite>, error
     report(ctx, call, 'lost', { detail: error.message, ran: error.ran })
 }
 
-/** True for a queued tell that would be lost with the proxy. A numbered tell is not, as its sender repeats it. */
+/** True for a queued tell that is lost if this replica group's client ends. Senders repeat numbered tells. */
 export const isPendingTell = ({ reply, command, isNumbered }: Partial<PendingWrite>): boolean =>
   reply === undefined && command !== undefined && isNumbered !== true
 

@@ -19,7 +19,7 @@ const MAX_PAUSE_MS = 5_000
 /** The cause that marks a refusal for overload. An actor that lets one escape is not restarted. */
 export const OVERLOAD = 'overload'
 
-/** If the proxy holds as many calls as it may, sets a tell aside and returns false, or throws GroupRefused for an ask. */
+/** False, or GroupRefused for an ask, if too many calls wait for the replica group. A tell is then parked for later. */
 export function admit(ctx: ProxyContext, isAsk: boolean): boolean {
   const { state } = ctx
   if (countWaiting(state) < MAX_WAITING_CALLS) return true

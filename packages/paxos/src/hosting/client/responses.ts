@@ -26,7 +26,7 @@ export function handleResponse(ctx: ProxyContext, [what, number, outcome, sessio
   if (what === 'read') return handleReadResponse(ctx, number, outcome)
   if (what === 'open') {
     state.isOpening = false
-    // a retry may have opened a second session. Ignore it, as the call numbers continue in the first
+    // Ignore a second client session that a retry may have opened, as calls are numbered within the first.
     if (outcome.kind === 'opened' && state.session === 0) state.session = outcome.session
     scheduleFlush(ctx)
     return false

@@ -93,7 +93,7 @@ export class ClientRequests {
       const number = first + at
       if (checked.divergence !== undefined) this.#submitDiverged(client, session, answered, number, command)
       else if (missingInit !== undefined && this.#deps.replica.isLeading) {
-        // While the init argument is missing, an ask is refused. A tell, and all behind it, waits for a spawn with it.
+        // Until a spawn supplies the actor's init argument, asks are refused, and a tell and all calls behind it wait.
         const read = command && machine.read(command)
         isWaiting ||= read?.[0] === 'once' || (read?.[0] === 'call' && !read[4])
         const error = new GroupRefused(`${this.#deps.spec.group}: ${missingInit}`, false, 'no')

@@ -150,7 +150,7 @@ export class TellSender {
       return []
     })
   }
-  /** True if a failed tell to a persistent actor must be resent, which is safe. A refused one must not block others. */
+  /** True if a tell to a persistent actor failed transiently. Resending is safe, but would block others if refused. */
   #mustResendToPersistentActor({ to, tell }: Addressed, error: Error): boolean {
     const hasStopped = error instanceof ActorStopped && error.cause === undefined
     if (hasStopped || TRANSIENT_ERRORS.some(kind => error instanceof kind && error.ran !== 'yes')) return true

@@ -71,7 +71,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   isTakingOver = (): boolean => false
   /** True from when new state fields get their defaults until a snapshot of the result has been taken. */
   hasUnsnapshottedDefaults = false
-  /** The command that gives new state fields their defaults just before a log entry, as leader or checksum say. */
+  /** The log slot and command by which new state fields get their defaults, as the leader or its checksum says. */
   #defaultsBeforeEntry: Checksum['fill'] = undefined
   readonly reports = new ReportQueue(() => this.isAuthor)
   /**
@@ -141,13 +141,13 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     if (this.#expected.length > 0) this.#verify()
     return reply
   }
-  /** True if new fields need their defaults before a call that a lost leader has logged, which would read undefined. */
+  /** True if new state fields need defaults now, or the next call, logged by a former leader, would read undefined. */
   #mustFillDefaultsEarly(): boolean {
     if (this.#group.actor.missingDefaults.length === 0 || this.divergence !== undefined) return false
     return this.#expected.length === 0 && this.#defaultsBeforeEntry?.[0] !== this.#slot && this.isTakingOver()
   }
   /**
-   * For a new leader without the init argument: discards the results of calls that ran before new fields had defaults.
+   * Marks a new leader's state invalid if it ran calls while new fields lacked defaults, for want of the init argument.
    */
   discardResultsWithoutDefaults(): void {
     if (this.#group.actor.missingInit === undefined || this.isVerified || this.divergence !== undefined) return

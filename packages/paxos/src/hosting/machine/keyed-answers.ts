@@ -58,7 +58,7 @@ export class KeyedAnswers {
   /** The idempotency keys whose answers were evicted. A repeat with such a key is refused instead of running again. */
   readonly #dropped: RecentKeys
   readonly #retentionMs: number
-  /** The answers for caller-chosen idempotency keys, which are kept for days after they have left this table. */
+  /** The replies to calls with caller-chosen idempotency keys, kept for days after their eviction from this table. */
   #archive: KeyedAnswers | undefined = undefined
   #bytes = 0
   /**

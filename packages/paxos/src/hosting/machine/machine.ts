@@ -269,7 +269,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         throw new TypeError(`a command '${(command as string[])[0]}' is not known here: update this node`)
     }
   }
-  /** If the snapshot lacked the init argument, takes it from a spawn in these commands, as no other spawn may come. */
+  /** If the snapshot lacked the actor's init argument, takes it from a logged spawn, as no further spawn may come. */
   recoverInitFromCommands(commands: readonly Sealed[]): void {
     for (const sealed of commands) {
       if (!this.#hasBegun || this.#actor.hasInit) return

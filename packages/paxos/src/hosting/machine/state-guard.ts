@@ -143,8 +143,8 @@ export class StateGuard {
     else this.#recordAt = Math.min(this.#recordAt, now + CHECKSUM_DELAY_MS)
   }
   /**
-   * Takes a snapshot after a `fill`, which 0.8.0 cannot apply. A leader also sends it to the others, so that replicas of
-   * 0.8.0 have the state even if it is lost next.
+   * Takes a snapshot after new state fields got their defaults, by a log command that release 0.8.0 cannot apply. A
+   * leader also sends it to the other replicas, so that those on 0.8.0 have the state even if the leader fails next.
    */
   snapshotAfterFillingDefaults(): Effects {
     const { checked } = this.#deps

@@ -77,7 +77,7 @@ function checkStarted(results: readonly PromiseSettledResult<void>[], vacancies:
 
 const syncDataNodeLists = (ctx: Pick<Context, 'lookup'>, nodes: readonly string[]): Promise<DataNodeSync> =>
   DataNodeSync.of(nodes, (node, update) => updateNode(ctx, node, update))
-/** Like `syncDataNodeLists` on all nodes, but skips those that fail. Their monitors bring them up to date later. */
+/** Syncs the list of nodes that hold replica data among all nodes. Those that fail are skipped, and catch up later. */
 const syncReachable = (ctx: Founder): Promise<DataNodeSync> =>
   DataNodeSync.of(nodesOf(ctx), (node, update) => updateNode(ctx, node, update).catch(() => undefined))
 /** Records that a group may exist on these nodes alone. */

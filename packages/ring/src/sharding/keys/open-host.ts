@@ -31,7 +31,7 @@ export function openHost(
   })
 }
 
-/** The outcome of a `readonly` call to a key that does not exist. Without `answer`, the key must be opened. */
+/** The outcome of a `readonly` call to a key that does not exist. Without `answer`, its actor must be created. */
 export interface UnknownKeyRead {
   readonly answer: Exclude<Answered, { late: number }> | undefined
 }
