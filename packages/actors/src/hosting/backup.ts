@@ -34,7 +34,7 @@ export interface Backup {
   readonly unpaused?: readonly string[]
 }
 
-/** Saves all `dataDir`s into a backup. It may call `saveStore` at the moment when the store is consistent with them. */
+/** Backs up all `dataDir`s. It may call `saveStore` when the persistent actors' store is consistent with them. */
 type SaveDataDirs = (by: Sends, folder: string, saveStore?: () => Promise<void>) => Promise<Partial<Backup>>
 /** Only @troupe/paxos can pause the tells of replicas, which other nodes may have although this program lacks it. */
 let declared: SaveDataDirs = async (by, folder) => {

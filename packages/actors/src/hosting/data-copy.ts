@@ -116,7 +116,7 @@ export async function copyDataDirs(by: Sends, folder: string, except: readonly s
 export async function hasActorData(by: Sends, { path, why }: DataCopy['omitted'][number]): Promise<boolean> {
   if (why === FOREIGN_FILE_REASON || why === NO_STORE_PACKAGE_REASON) return false
   if (!why.startsWith('this node is ')) return true
-  // A host that cannot count its data is assumed to have some at the omitted path.
+  // If the check of a kind of actor host fails, assume that it has data at the path that the backup omits.
   const counts = [...dataHosts.values()].map(host => host.checkDecommission(by, path).catch(() => 0))
   return (await Promise.all(counts)).some(count => count !== undefined)
 }

@@ -5,7 +5,7 @@
 // - No value tells anything about the seed or another value.
 import type { ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
 
-/** The replayed clock advances 1 ms for this many reads, so that a loop that waits for the next millisecond ends. */
+/** A turn's deterministic clock gains 1 ms per this many reads, so a loop that waits for the next millisecond ends. */
 const CLOCK_READS_PER_MS = 10_000
 /** The number of hexadecimal digits that fill the 52 bits of a double's fraction. */
 const FRACTION_HEX_DIGITS = 13
@@ -18,7 +18,7 @@ export class SeededValues implements ReplayedValues {
   #randomNumberCount = 0
   #uuidCount = 0
 
-  /** Creates the replayed values of one turn. `seed` is called only if the turn draws a random number or a UUID. */
+  /** Creates a turn's repeatable time and random values. `seed` is called only if it draws a number or a UUID. */
   constructor(globals: ReplayedGlobals, time: number, seed: () => string) {
     this.#globals = globals
     this.#time = time

@@ -10,7 +10,7 @@ import { receiver, type Sends } from './host.ts'
 
 const STORE_ANSWER_TIMEOUT_MS = 500
 
-/** Asks the store if this process may start the singleton; call it each second. Undefined for a private store. */
+/** Asks the shared store if this process may start a singleton actor; call each second. Undefined if it is unshared. */
 export function querySingletonLock(by: Sends, name: string): Promise<SingletonLockStatus | undefined> | undefined {
   const { core } = receiver(by)
   const { store, node } = core.platform
@@ -21,7 +21,7 @@ export function querySingletonLock(by: Sends, name: string): Promise<SingletonLo
   return withTimeout(core, STORE_ANSWER_TIMEOUT_MS, answer)
 }
 
-/** True if the singleton must not start without its lock, even for a call. Stored state has its key's lock. */
+/** True if even a call must not start the singleton without its lock. A persistent one's key has its own lock. */
 export function needsSingletonLock(by: Sends, behavior: AnyBehavior, name: string): boolean {
   const host = (behavior as unknown as BehaviorValue)[persistence]
   if (host !== undefined && host.usersBehavior()?.started === undefined) return false

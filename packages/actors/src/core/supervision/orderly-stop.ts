@@ -16,7 +16,7 @@ export const STALL_TIMEOUT_MS = 10_000
 /** How long a stop waits for messages that earlier messages have caused, as actors may tell each other for ever. */
 export const FOLLOW_UP_MESSAGES_WAIT_MS = 5_000
 
-/** What `ref.stop()` waits for at each actor of a tree: that its queued messages are handled, or that it is idle. */
+/** What `ref.stop()` awaits at an actor and each descendant: that its queued messages are handled, or it is idle. */
 export type TreeDrainCondition = 'handled' | 'idle'
 
 /** Lists an actor and its local descendants, parents first. It is iterative, as a tree may be deeper than the stack. */

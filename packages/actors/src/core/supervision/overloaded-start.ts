@@ -28,7 +28,7 @@ export function reportOverloadedStart(cell: Cell, error: unknown, decision: 'res
   core.emit('fault', { ...identify(address, cell), method: 'started', error: core.failures.portable(error), decision })
 }
 
-/** Returns a function that ends the timers, watches and children that the actor gets from now on. The goroutines of `started` go on. */
+/** Returns a function that ends an actor's later timers, watches and children, except goroutines of `started`. */
 export function markStandingWork(cell: Cell): () => void {
   const extra = cell.ensureExtra()
   const [timers, watches] = [new Set(extra.timers?.values()), new Set(extra.watching?.keys())]

@@ -36,7 +36,7 @@ function localRouterOf(cell: Cell): Cell | undefined {
   return router?.status !== 'running' || phase.isStopping || phase.isRetired ? undefined : router
 }
 
-/** Makes a router on this thread hold the messages for this actor's key. Returns false if it has held them already. */
+/** Makes a local router hold back messages for this stopping actor's key. False if it already does, or cannot. */
 export function holdKeyMessagesAtRouter(cell: Cell, router = localRouterOf(cell)): boolean {
   const holdKey = router && traitsOf(router.address.protocol)?.holdKey
   return holdKey?.(router!.state as never, cell.extra!.as!.key, cell.address.id) === true
@@ -52,7 +52,7 @@ export function markSelfInitiatedStop(cell: Cell): NonNullable<Extra['stop']> {
 const isSelfInitiatedStop = ({ stop, hasRequestedOwnStop }: Extra): boolean =>
   stop?.isEarly === true || hasRequestedOwnStop
 
-/** True if a key's actor must first wait for its router to stop forwarding to it. `stop` is then called later. */
+/** True if a key's actor must delay its stop until its router holds back new messages. `stop` is then called later. */
 export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean {
   const { core, address, parent } = cell
   const extra = cell.extra!
@@ -65,7 +65,7 @@ export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean
   const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>()
   extra.stop.routerHoldRequest = { status: 'asked', confirm }
   const request = [extra.as!.key, FLUSH, KEY_ACTOR_STOPPING, address.id]
-  // Ask the router to hold the key's messages. A shard of release 0.8.0 cannot, and replies with undefined.
+  // Ask the router to hold back new messages for this key. A router of release 0.8.0 cannot, and replies undefined.
   new ActorRef(parent, undefined, { deadline: DEFAULT_WORK_LIMIT_MS }).askUnknown(ROUTE, request).then(
     isHeld => isHeld === true || confirm(false),
     () => confirm(false),
@@ -77,7 +77,7 @@ export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean
   return true
 }
 
-/** Returns the queued messages of a key's stopping actor to its router. What stays behind becomes dead letters. */
+/** Gives a stopping actor's queued messages back to its router, for the key's next actor. The rest are dead letters. */
 export function returnMessagesToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   const extra = cell.extra!
   const { as, stop, transactions, hasTakenMessage, interleavedQueue } = extra
@@ -117,7 +117,7 @@ function requeueAtLocalRouter(router: Cell, key: string, routed: readonly Routed
   for (const [message, bytes, trace] of routed.toReversed()) queue.unshift(message, bytes, trace)
   core.scheduler.enqueue(router)
 }
-/** Sends an actor's messages back to a remote router. They arrive before the notice of its end. */
+/** Sends a stopping actor's queued messages back to its router on another thread, ahead of the notice of its end. */
 function sendToRemoteRouter(cell: Cell, routed: readonly RoutedMessage[]): void {
   const { core, address, parent, extra } = cell
   const send = (): void => {

@@ -4,12 +4,12 @@
 import type { Cell } from '../turns/cell.ts'
 
 /**
- * Records whether an actor would lose state with its thread, after a start or a move. `isUnsaved`: no room for a
- * checkpoint.
+ * After a start or a move, records whether the actor would lose state if its thread were terminated. `isUnsaved` means
+ * that there was no room for its checkpoint.
  */
 export function updateStateLossRisk(cell: Cell, isUnsaved = false): void {
   const { isInternal, protocol, behavior } = cell.loaded!
-  // An internal actor has no user data to lose, unless it is a host that hands data over, which no checkpoint holds.
+  // Troupe's internal actors hold no user data, except those that hand data over to others: no checkpoint has that.
   const isSafe = isInternal
     ? cell.extra?.handover === undefined
     : protocol.isPersistent || behavior.checkpoint === 'turn'

@@ -223,7 +223,7 @@ function stopChildren(cell: Cell, then: () => void): void {
       core.stop(child, false).then(childStopped, childStopped)
     }
   } else if (away.length > 0 || children.some(child => child.extra?.run !== undefined)) extra.lateChildren = []
-  // An actor that stops itself lets its children drain their mailboxes. A draining stop has done that, except on 0.8.0.
+  // A self-stopping actor lets its children handle their queued messages. `ref.stop()` already has, except on 0.8.0.
   const isOwn =
     (extra.stop?.isOwn === true && !managesOwnWork(cell)) || extra.transactions?.hasWorkForNextActivation === true
   const drains = (child: Address): boolean =>

@@ -4,8 +4,8 @@
 import type { ControlCallThread, CoreCall } from './call-schemas.ts'
 
 export interface Part<Thread = ControlCallThread> {
-  /** The part's control calls, by name. Their numbers are in call-table.ts. */
+  /** The requests between threads that this optional module handles, by name. Their numbers are in call-table.ts. */
   readonly calls: Readonly<Record<string, CoreCall<Thread>>>
-  /** Creates the part's services, which replace the thread's stand-ins of the same names. */
+  /** Creates this optional module's services, which replace the thread's placeholders of the same names. */
   readonly services?: (core: Thread) => Partial<ControlCallThread>
 }

@@ -72,7 +72,7 @@ export function noRetirements(core: JoinableThread): ClusterView['retirements'] 
   }
 }
 
-/** Only a node has a hub that can answer for a blocked main thread. So here each thread waits for the main thread. */
+/** The stall handling outside a cluster, which does nothing: each thread just waits for a blocked main thread. */
 export const noStalls: ClusterView['stalls'] = {
   isBlocked: no,
   noteGuest: nothing,

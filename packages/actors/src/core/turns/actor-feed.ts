@@ -7,7 +7,7 @@ import type { ActorRef } from '../actors/ref.ts'
 import type { Turn } from './turn.ts'
 import type { Address } from '../actors/address.ts'
 
-/** A subscriber of an available key, as one replica of the key passes it to another. */
+/** A subscriber to an `available` actor's events, in the form in which one replica passes it to another. */
 export type FollowerWire = readonly [ref: ActorRef, token: number]
 
 export interface ActorFeed {

@@ -153,7 +153,7 @@ export class Cell implements LiveActor {
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
     if (extra !== undefined && extra.intake?.admits(head, mailbox.count) === false)
       return this.refuse(head, from, argument)
-    // Test the lower limits, those of `ref.ready()`, first. That keeps the usual path small enough for V8 to inline.
+    // Compare with the lower mailbox limits of `ref.ready()` first, to keep this path small enough for V8 to inline.
     if (loaded === undefined || mailbox.count >= loaded.paced.capacity || mailbox.bytes + bytes > loaded.paced.bytes) {
       if (!this.#makeRoom(mailbox, head, from, argument, bytes)) return
     }

@@ -39,7 +39,7 @@ interface ProbeThread extends TurnThread {
   readonly calls: TurnThread['calls'] & { send(thread: number, call: 'probeCycle' | 'breakCycle', args: unknown): void }
 }
 
-/** For each actor that is due for deadlock detection: the time up to which its queued asks have sent probes. */
+/** For each actor awaiting deadlock detection: its queued asks that began up to this time are already checked. */
 const asksProbedUntil = new WeakMap<Cell, number>()
 /** For each turn: the ids of the deadlock probes that have passed it. */
 const probeIdsByTurn = new WeakMap<Turn, Set<string>>()
@@ -56,7 +56,7 @@ function startCycleProbes(cell: Cell): void {
   const { core } = cell
   const [since, until] = [asksProbedUntil.get(cell)!, core.platform.now() - MIN_WAIT_BEFORE_PROBE_MS]
   asksProbedUntil.delete(cell)
-  // A turn that has made no ask is in no ask cycle. If it closes one later, its own ask starts the probe.
+  // Only a turn that has sent an ask can be in a deadlock. If it sends one later, that ask triggers the detection.
   if (!openTurns(cell).some(turn => turn.hasAsked && isBlockingMailbox(turn))) return
   const asks = queuedAsks(cell)
   const next = asks.reduce((min, { startedAt }) => (startedAt > until ? Math.min(min, startedAt) : min), Infinity)
@@ -111,7 +111,7 @@ function onCycleDetected(origin: Cell, victim: QueuedAsk, handlers: string[]): v
   const [{ number: thread }] = victim
   if (thread === core.platform.thread) breakCycle(core, victim, handlers)
   else core.calls.send(thread, 'breakCycle', [victim, handlers])
-  // Search the mailbox again, as the probe has skipped any second deadlock that shares a turn with this one.
+  // Search for deadlocks again, as this search has skipped any second one that shares a turn with the one found.
   scheduleCycleSearch(origin, CYCLE_SEARCH_INTERVAL_MS, -Infinity)
 }
 export function breakCycle(core: TurnThread, [, holder, waiter]: QueuedAsk, handlers: readonly string[]): void {

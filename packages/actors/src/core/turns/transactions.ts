@@ -31,7 +31,7 @@ export interface ActorTransactions extends TransactionGate {
   /** After a timeout: saves the timers, subscriptions and other work of earlier calls for the key's next actor. */
   saveWorkForNextActivation(): void
   readonly hasWorkForNextActivation: boolean
-  /** Returns the work that was saved after a timeout, to be sent to the key's next actor, or else ends that work. */
+  /** With `isPassedOn`, returns the timers and other work saved for a timed-out key's next actor. Else ends them. */
   takeWorkForNextActivation(isPassedOn: boolean): object | undefined
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */
   savepoint(): () => void

@@ -64,8 +64,8 @@ const INTERNAL_REFUSAL_CODES = new Set([
   ...['step-failed', 'unhandled', 'lock-cycle', 'lock-reentered'],
 ])
 /**
- * True for a refusal whose text and data must stay on the server, as the application has not written them. `rejected` is
- * also a code of applications, so the one that wraps an error is told by its cause, or in a store by its data.
+ * True for a refusal that the application did not write, whose text and data must stay on the server. Applications also
+ * use the code `rejected`, so Troupe's own is recognized by its `cause`, or once stored by `wrapsError`.
  */
 export const isInternalRefusal = ({ code, data, cause }: { code: string; data?: unknown; cause?: unknown }): boolean =>
   INTERNAL_REFUSAL_CODES.has(code) || (code === 'rejected' && (cause !== undefined || 'wrapsError' in Object(data)))

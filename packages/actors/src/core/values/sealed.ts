@@ -98,8 +98,8 @@ export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): u
 }
 
 /**
- * Serializes a value now, for a reader that is not known yet. In a cluster, any node can decode it. Throws NotSendable.
- * All releases must read the same value from a log or a disk, so only a message keeps an object without a prototype.
+ * Serializes a value now, so that any node can decode it later. Throws NotSendable. An object without a prototype stays
+ * so only for `use: 'message'`, as all releases must read the same value from a log or a disk.
  */
 export function sealedBy(core: ValueThread, value: unknown, use: 'stored' | 'message' = 'stored'): Sealed {
   const { codec, node } = core.platform

@@ -40,7 +40,7 @@ export interface Broadcast {
   with(options: Omit<AskOptions, 'idempotencyKey'>): Broadcast
 }
 
-/** The name of the proxy of `sharded`. A thread may hold a group's handle before it has loaded that proxy's traits. */
+/** The name of the behavior that forwards a sharded group's messages. A thread may need it before loading that. */
 const SHARD_PROXY_NAME = 'shard gateway'
 
 /**
@@ -111,7 +111,7 @@ function sendBroadcast(
     throw refuse(`node ${nameOf(old.id)} runs an older version of Troupe, and would drop a tell; ask, or update it`)
   if (!isAsk && protocol.isPersistent && sender?.extra?.transactions !== undefined)
     throw refuse('tells between persistent actors are stored, and a broadcast cannot be; ask, or tell each key')
-  // A broadcast is addressed with the proxy's protocol, as the handler rules of the keys do not apply to it.
+  // A broadcast uses the protocol of the group's forwarding actor, as the keys' handler options do not apply to it.
   const via = (key: string): RoutedRef =>
     new RoutedRef(group, group.protocol, key, owner, { ...limits, onLateReply: stopCollector })
   const { routers } = groupOf(group)

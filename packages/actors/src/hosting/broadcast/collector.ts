@@ -15,11 +15,11 @@ export interface OutcomeBatch {
   bytes: number
 }
 export type Collector = Ref<typeof collector>
-/** A router's answer to a broadcast: the actor that collects its keys' outcomes, if there are any, and their number. */
+/** A shard's answer to a broadcast: the actor that collects its keys' replies, if it has keys, and their number. */
 export interface ShardBroadcastReply {
   readonly collector?: Collector
   readonly count: number
-  /** The ids of the shards that the broadcast has reached: a shard answers with its own, and a proxy with all. */
+  /** The ids of the shards that the broadcast has reached: one if a shard answers, all if the whole group does. */
   readonly shardIds: readonly string[]
 }
 

@@ -28,8 +28,8 @@ import {
 } from './collector.ts'
 
 /**
- * In a router's `route`: sends `call`, a method and its arguments, to these keys. It goes straight to a key for which
- * `actorOf` gives an actor, and otherwise through `route`. Return the result.
+ * Broadcasts `call`, a method and its arguments, to these keys: directly if `actorOf` gives a key's actor, and
+ * otherwise through the router's `route` handler. Call it in that handler, and return its result.
  */
 export function fanOut(
   ctx: Pick<PublicContext, 'lookup' | 'later'>,
@@ -55,7 +55,7 @@ export function fanOut(
       queue.unshift({ head, from: ask ?? from, argument: [key, ...call] }, bytes, undefined)
     }
   }
-  // Run this shard's keys before further shards, or all calls of a thread would queue at once and strain the GC.
+  // Run this shard's keys before broadcasting to more shards, or all calls would queue at once and strain the GC.
   cell.core.scheduler.runWithWakePriority(() => keys.forEach(sendTo))
   if (outcomes === undefined) return undefined
   const reply = ctx.later<ShardBroadcastReply>()

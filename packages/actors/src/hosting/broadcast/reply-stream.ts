@@ -79,7 +79,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       this.#replies.push({ shard, error }),
     )
   }
-  /** Adds the replies of all shards to the stream, given the answer of a proxy that forwarded the broadcast to each. */
+  /** Adds all shards' replies to the stream. `answer` comes from the actor that forwarded the broadcast to them. */
   addAllShards(answer: Promise<unknown>): void {
     const read = (collected: ShardBroadcastReply): Promise<void> =>
       this.#readCollector(collected, false, outcomes => {

@@ -1,9 +1,9 @@
 // How a broadcast reaches each shard of a group, whose router then passes it on to its keys (fan-out.ts).
 import { slotOf } from '../../core/groups/key-slot.ts'
 
-/** Marks a `FLUSH` request as a broadcast to a shard's keys. The call follows. 0.8.0 answers undefined. */
+/** The argument that turns a `FLUSH` request into a broadcast to a shard's keys. Release 0.8.0 answers undefined. */
 export const EACH_KEY = 'each key'
-/** Marks a broadcast for a proxy that does not know the number of shards yet. `EACH_KEY` and the call follow it. */
+/** The argument that requests a broadcast to all shards, if their number is unknown. `EACH_KEY` and the call follow. */
 export const BROADCAST_TO_SHARDS = 'each shard'
 
 /** For each number of shards: a list with one key of each shard. */

@@ -15,14 +15,14 @@ export type { FollowerWire, TimerData }
 
 const feedOf = (ctx: Sends, ref: AnyRef): Feed | undefined => localCell(ctx, ref)?.extra?.feed as Feed | undefined
 
-/** Returns the subscribers of a key's actor on this thread that its replica `to` does not know of yet. */
+/** Returns the subscribers to the events of a key's local actor that its replica `to` does not know of yet. */
 export function followersToShare(ctx: Sends, ref: AnyRef, to: string, withListeners: boolean): FollowerWire[] {
   const { nodes, routes } = receiver(ctx).core
   const mayShareListener = ({ address }: ActorRef): boolean =>
     withListeners && supports(nodes.releaseOf(routes.threadIdOf(address)), 'keyHandover')
   return feedOf(ctx, ref)?.share(to, mayShareListener) ?? []
 }
-/** Subscribes the followers of another replica to a key's actor on this thread, after its event number `since`. */
+/** Subscribes another replica's subscribers to a key's local actor, from after its event number `since`. */
 export function addInheritedFollowers(
   ctx: Sends,
   ref: AnyRef,
@@ -32,17 +32,13 @@ export function addInheritedFollowers(
   const cell = localCell(ctx, ref)
   if (cell !== undefined) Feed.of(cell.core.platform, cell).inherit(followers, since)
 }
-/**
- * Redirects a key's listeners to the node that serves it now, unless messages are left. Returns its last event number.
- */
+/** Sends a key's subscribed clients to the node now serving it, unless calls remain. Returns its last event number. */
 export function redirectListeners(ctx: Sends, ref: AnyRef): number {
   const [cell, feed] = [localCell(ctx, ref), feedOf(ctx, ref)]
   if (feed !== undefined && !cell!.mailbox?.count && openTurns(cell!).length === 0) feed.redirect('listeners')
   return feed?.history.last ?? 0
 }
-/**
- * Tells a key's listeners that they may have missed another replica's events, unless all have come from that replica.
- */
+/** Tells a key's subscribed clients that they may have missed another replica's events, unless all came from it. */
 export function reportMissedEvents(ctx: Sends, ref: AnyRef, isHandover: boolean): void {
   const feed = feedOf(ctx, ref)
   feed?.onChangedElsewhere(!isHandover || feed.hasListenersNotFromHandover)
@@ -60,8 +56,8 @@ export function takeTimers(ctx: Sends, ref: AnyRef): TimerData[] {
   })
 }
 /**
- * Sets the timers of another replica in a key's actor on this thread, once that has started. A timer that its `started`
- * hook has set for the same handler replaces them.
+ * Sets the timers taken over from another replica in a key's local actor, once it has started. Each is dropped if the
+ * actor's `started` hook has set a timer for the same handler.
  */
 export function adoptTimers(ctx: Sends, ref: AnyRef, all: readonly TimerData[]): void {
   const cell = localCell(ctx, ref)

@@ -16,7 +16,7 @@ function leaseServerNameOf({ extra }: Cell): string | undefined {
   return extra.as?.id ?? extra.name
 }
 
-/** Returns for how many ms the leases of a lock server's predecessors may last. `longest` is its own longest lease. */
+/** Returns how many ms the leases of a lock server's predecessors may still last. `longest` is its own lease limit. */
 export function earlierLeases(ctx: Sends, longest: number): number | Promise<number> {
   const { core, cell } = receiver(ctx)
   const name = leaseServerNameOf(cell!)

@@ -23,9 +23,9 @@ const RETRY_DELAY_MS = 200
 const RENDEZVOUS_SCORE_RANGE = 2 ** 30
 
 interface CoordinatorState extends RouterTable {
-  /** For each router, by index: the node and thread on which the coordinator has last placed it. */
+  /** For each router (an actor that forwards calls to keys), by index: the node and thread where it was last placed. */
   readonly targets: Map<number, string>
-  /** The indexes of the routers that have ended, and are not replaced yet. */
+  /** The indexes of the routers (the actors that forward calls to keys) that have ended and await replacement. */
   readonly lost: Set<number>
 }
 type CoordinatorContext = Context<CoordinatorState>
@@ -70,7 +70,7 @@ export function defineCoordinator(meta: ImportMeta, parts: KeyedHostBehaviors): 
   return coordinator
 }
 
-/** Returns the nodes that are up, take actors, and have imported both the host and the group's behavior. */
+/** Returns the nodes that can run a group's keys: they are up, take actors, and imported its host and behavior. */
 export async function nodesForRouters(by: Sends, parts: KeyedHostBehaviors, { names }: GroupSettings): Promise<Site[]> {
   while ('inner' in names) names = names.inner
   const lists = await Promise.all([names.name, parts.coordinator.name].map(name => nodesWithCode(by, name)))

@@ -48,13 +48,13 @@ export interface GroupSettings {
   readonly routers: readonly string[]
   readonly options: { readonly init?: unknown }
 }
-/** A group's routers, in the order of `settings.routers`. An entry is undefined until its router has been spawned. */
+/** The actors that forward calls to a group's keys, ordered as `settings.routers`. Undefined until each is spawned. */
 export interface RouterTable {
   readonly settings: GroupSettings
   readonly routers: (Ref<Router> | undefined)[]
 }
 
-/** The definition that was passed to `keyedHost`, with the proxy, coordinator and router behaviors built from it. */
+/** The definition passed to `keyedHost`, with the behaviors of the three internal actors that are built from it. */
 export interface KeyedHostBehaviors {
   readonly definition: KeyedHost<GroupSettings['options']>
   proxy: Behavior<[group: string], unknown, unknown>
@@ -62,7 +62,7 @@ export interface KeyedHostBehaviors {
   router: (inner: AnyBehavior, settings: GroupSettings) => AnyBehavior
 }
 
-/** Returns this thread's proxy of a group. Its `open` replies with the group's settings once all routers run. */
+/** Returns this thread's forwarding actor for a group. Its `open` replies with the settings once the group runs. */
 export function localProxy(
   by: Sends,
   { proxy }: KeyedHostBehaviors,

@@ -34,7 +34,7 @@ export function isRepeatedCall({ calls }: IdempotentCallTable, actorId: string, 
   return call.key !== undefined && calls.has(idempotentCallIdOf(actorId, call))
 }
 
-/** Runs a call with an idempotency key, or replies with its first outcome. The handler `settled` must record it. */
+/** Runs a call once per idempotency key; a repeat gets the first outcome, which the `settled` handler must record. */
 export function runCallOnce(
   ctx: RouterContext,
   actorId: string,

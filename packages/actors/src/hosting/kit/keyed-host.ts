@@ -19,7 +19,7 @@ import { type GroupSettings, type KeyedHostBehaviors, type KeyedHost, localProxy
 import { defineProxy } from './proxy.ts'
 import { defineRouter } from './router.ts'
 
-/** How long a spawn waits for the group's routers. It is long enough to replace those of a lost node. */
+/** How long spawning a keyed group waits for its routing actors: long enough to replace those of a lost node. */
 const OPEN_DEADLINE_MS = 60_000
 const KEYED_HOST_OPTION_RULES = {
   name: 'name',

@@ -18,7 +18,7 @@ import { turnAway } from '../routing/turn-away.ts'
 import { type GroupSettings, type KeyedHostBehaviors, refuseCall, type RouterTable } from './definition.ts'
 
 const RETRY_DELAY_MS = 50
-/** How long a proxy searches for a group that it has never reached. A lost coordinator is replaced within this time. */
+/** How long a thread looks for a keyed group that it has never reached: long enough to replace a lost coordinator. */
 const GROUP_LOOKUP_TIMEOUT_MS = 4_000
 
 interface ProxyState {

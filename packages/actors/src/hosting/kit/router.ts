@@ -24,7 +24,7 @@ import { turnAway } from '../routing/turn-away.ts'
 import { type GroupSettings, type KeyedHostBehaviors, localProxy, refuseCall } from './definition.ts'
 import { isRepeatedCall, type IdempotentCallTable, recordCallOutcome, runCallOnce } from './keyed-calls.ts'
 
-/** After a router has moved, it waits this long before it tries again to fetch the actors that stayed behind. */
+/** After a router has moved, the delay between its attempts to move its keys' remaining actors to its new thread. */
 const ACTOR_FETCH_RETRY_MS = 1_000
 /** The rules of a router's forwarding handlers: they interleave, and only the forwarded ask's own deadline applies. */
 const FORWARDING_HANDLER_RULES = { interleave: true, deadline: Infinity }
@@ -42,7 +42,7 @@ export function defineRouter(meta: ImportMeta, parts: KeyedHostBehaviors): Keyed
   const name = `${parts.definition.name} router`
   const router = composed<GroupSettings, AnyBehavior>(meta, name, (inner, settings) => ({
     state: (index: number): RouterState => ({ index, actors: new Map(), ending: new Set(), calls: new Map() }),
-    // The snapshot omits the actors that move with the router, as they get new refs, which `started` fills in.
+    // Omit the keys' actors that move along with this router: they get new refs, which `started` fills in.
     snapshot: (state: RouterState) => ({
       ...state,
       actors: new Map([...state.actors].filter(([, one]) => !isCarried(one))),
@@ -57,7 +57,7 @@ export function defineRouter(meta: ImportMeta, parts: KeyedHostBehaviors): Keyed
       ended(ctx: RouterContext, key: string): void {
         ctx.state.actors.delete(key)
         ctx.state.ending.delete(key)
-        // Released messages go to the front of the queue. Release the returned ones last, as they precede newer ones.
+        // Each release requeues at the front, so the older messages that the stopped actor gave back go last.
         for (const parked of [key, parkingKeyForReturned(key)]) keyGate(ctx, settings.group).release(parked)
       },
       settled: recordCallOutcome,
@@ -159,7 +159,7 @@ function route(
   return ctx.forward(actor, ...writeCall({ ...call, key: undefined })) // a read is never replayed
 }
 
-/** Stops a key's actor. The request is parked until the actor has ended, and replies when it is handled again. */
+/** Stops a key's actor. The request is set aside until the actor has ended, then handled again, and replies then. */
 function stopKey(ctx: RouterContext, { group }: GroupSettings, key: string, drain: boolean): void {
   const [actor, gate] = [ctx.state.actors.get(key), keyGate(ctx, group)]
   if (gate.tryQueueBehindSpilled(ctx, key)) return
@@ -167,7 +167,7 @@ function stopKey(ctx: RouterContext, { group }: GroupSettings, key: string, drai
   if (holdKey(ctx.state, key, actor.id)) actor.stop({ drain }).catch(() => {}) // the watch reports the end
   gate.hold(ctx, key)
 }
-/** Makes the router park a key's messages while its actor `id` stops. False if that is not the key's running actor. */
+/** Makes the router hold back a key's messages while its actor `id` stops. False if `id` is not its running actor. */
 function holdKey({ actors, ending }: RouterState, key: string, id: string): boolean {
   if (actors.get(key)?.id !== id || ending.has(key)) return false
   ending.add(key)

@@ -26,7 +26,7 @@ import { POLL_MS, type WakeQueue } from './wake-queue.ts'
 const MESSAGE_BYTES = 256
 /** `ready()` waits while parked messages take more than this share of their limit. */
 const CROWDED_SHARE = 1 / 16
-/** How many messages that were spilled out of the heap return to the router at a time. */
+/** How many messages move at a time from the off-heap overflow queue back into the router's mailbox. */
 const SPILL_RETURN_BATCH_SIZE = 512
 const REASONS = {
   store: 'too many keys are waiting for the store; try again later',
@@ -51,11 +51,11 @@ export interface ParkedMessage {
 type KeyStorage = 'memory' | 'stored' | 'evictable'
 /** What `keyGate` gives the router of a group. */
 export interface RouterGate {
-  /** Call this first for each message to a key. If true, the message was queued behind spilled ones: end the turn. */
+  /** Call first for each message. True if it had to join older ones in the overflow queue; the turn must then end. */
   tryQueueBehindSpilled(ctx: Sends, key: string): boolean
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
-  /** Parks the turn's message until `release` or `reject`, or spills it if memory is short. The turn must then end. */
+  /** Sets the current message aside until `release` or `reject`, off the heap if memory is short. End the turn next. */
   hold(ctx: Sends, key: string): void
   /** Fails the key's parked asks with `error`. Its tells become dead letters. */
   reject(key: string, error: TroupeError): void
@@ -63,7 +63,7 @@ export interface RouterGate {
   putBackAll(): void
   /** True if messages for the key are parked. */
   has(key: string): boolean
-  /** Returns the keys for which messages are parked. */
+  /** Returns the keys whose messages the router has set aside, until their actors can take them. */
   keysWithParkedMessages(): Iterable<string>
   /** True while messages wait in the overflow queue, where a new message for any key might overtake them. */
   readonly hasSpilledMessages: boolean
@@ -114,7 +114,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
   get isCrowded(): boolean {
     const { memory, pressure, isEvictable } = this.#queue
-    // With no key to evict, a sender could wait for ever, so only the process's message memory limits it.
+    // If no key can be passivated to make room, a sender could wait for ever, so only the memory limit applies.
     if (pressure === 'full' && !isEvictable) return false
     return this.count > 0 && memory.parkedBytes > CROWDED_SHARE * memory.maxParkedBytes
   }
@@ -189,9 +189,9 @@ export class KeyGate implements RouterGate, ParkedMessages {
   #park(ctx: Sends, key: string): ParkedMessage | undefined {
     const { memory } = this.#queue
     const turn = turnOf(ctx)
-    // Asks may park more bytes than tells, so that tells cannot crowd out the asks that running handlers wait for.
+    // Asks get a higher limit of waiting bytes, so that tells cannot crowd out asks that running handlers wait for.
     const maxBytes = (turn.asker === undefined ? 1 : 1 + CROWDED_SHARE) * memory.maxParkedBytes
-    // A message that came back from the overflow queue is older than all in it, so it is parked even beyond the limit.
+    // A message back from the overflow queue is older than all still in it, so it stays here even beyond the limit.
     if (memory.parkedBytes > maxBytes && this.#spillQueue?.hasReturned(turn) !== true) {
       this.#spillTurnMessage(turn, key)
       return undefined

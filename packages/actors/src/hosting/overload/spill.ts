@@ -62,7 +62,7 @@ export class SpillQueue {
     for (const message of batch) this.markReturned(message)
     this.#unshift(batch)
   }
-  /** Moves all overflow messages back to the router. They pass through the tails of its queues, and stay serialized. */
+  /** Moves all messages of the overflow queue back into the router's own queues, in order and still serialized. */
   returnAllToRouter(): void {
     const older: SizedMessage[] = []
     for (const queue of this.#routerQueues)
@@ -91,7 +91,7 @@ export class SpillQueue {
   #unshift(messages: readonly SizedMessage[]): void {
     for (const message of messages.toReversed()) this.#queueFor(message.head).unshift(message, message.bytes, undefined)
   }
-  /** Decodes a message's arguments early, as a returned tell is recognized by the identity of its argument list. */
+  /** Decodes a message's arguments early, as a tell that leaves the overflow queue is recognized by that very array. */
   #withDecodedArguments(message: SizedMessage): SizedMessage {
     if ((message.head & PARCEL) === 0) return message
     const { bytes, start, end } = message.argument as Parcel

@@ -87,7 +87,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
       ctx.after(RETRY_DELAY_MS, 'restart')
     },
     restart: (ctx): void => void ensureActor(ctx),
-    /** Compares a local spawn's settings with the host's. `taken`: an earlier spawn on this node had other settings. */
+    /** Compares a spawn's settings with this `perNode` host's. 'taken': an earlier local spawn had other ones. */
     claim(ctx, settings: NodeSettings): 'same' | 'other' | 'taken' {
       if (!isEqualValue(ctx, settings, ctx.state.settings)) return ctx.state.isClaimed ? 'taken' : 'other'
       ctx.state.isClaimed = true

@@ -20,15 +20,15 @@ import { behaviorOfProxy, isGone } from '../routing/routing.ts'
 import { threadScope } from '../thread-scope.ts'
 import type { HostingThread } from '../thread.ts'
 
-/** The key that stands for the sender's node. It is also the name of the only node of a program without a cluster. */
+/** The key by which a `perNode` call addresses the sender's own node. Outside a cluster, it is also the node's name. */
 export const OWN_NODE_KEY = ''
 /** The behavior name of the internal actor that runs a `perNode` group's actor on one node. */
 export const PER_NODE_HOST_NAME = 'per-node host'
-/** How long a proxy waits for a node to start its `perNode` host. Shorter than the default deadline of an ask. */
+/** How long a call waits for a node to start its part of a `perNode` group. Shorter than an ask's default deadline. */
 const HOST_START_TIMEOUT_MS = 4_000
 const RETRY_DELAY_MS = 20
 
-/** Returns the registered name of a group's host on the node with this id. */
+/** Returns the name under which the actor that runs a `perNode` group on this node is registered. */
 export const hostName = (group: string, node: string): string => `${group} on ${node}`
 export const supportsPerNodeGroups = ({ release }: NodeInfo): boolean => supports(release, 'perNode')
 export const hasImportedBehavior = ({ behaviors }: NodeInfo, name: string): boolean =>
@@ -36,7 +36,7 @@ export const hasImportedBehavior = ({ behaviors }: NodeInfo, name: string): bool
 
 interface NodeProxyState {
   readonly group: string
-  /** The `perNode` host of each node, by the node's name. Undefined while the proxy looks for it. */
+  /** By node name: the actor that runs the `perNode` group there. Undefined while it is being looked up. */
   readonly hosts: Map<string, AnyRef | undefined>
 }
 type NodeProxyContext = Context<NodeProxyState, 'found' | 'lost'>

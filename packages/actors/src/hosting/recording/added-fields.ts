@@ -55,8 +55,8 @@ export class AddedFields {
     }
   }
   /**
-   * Called after `compare` if the init is unknown. No value of a made-up init is stored. A field that only some inits
-   * give is not taken for a new one, so it must be missing both for a full init and for an empty one.
+   * Finds the fields that a new `state()` adds, if `compare` could not for lack of the init argument. It tries a fake
+   * init with every property and an empty one, and counts only fields that both give. It stores none of their values.
    */
   findAddedFieldsWithoutInit(state: () => unknown, newState: (init: unknown) => unknown): void {
     if (this.#initialStateFields !== undefined) return
@@ -74,7 +74,7 @@ export class AddedFields {
     })
     this.fieldsWithoutDefault = pathsExcept(first, pathsExcept(first, second ?? []))
   }
-  /** Call it once these field defaults are applied. None is offered again, even if a `restore` hook has dropped it. */
+  /** Drops field defaults that were applied, so none is offered again, even if a `restore` hook removed its field. */
   forget(applied: readonly FieldDefault[]): void {
     const open = new Set(pathsExcept(pathsOf(this.defaults), pathsOf(applied)))
     this.defaults = this.defaults.filter(([path]) => open.has(path))

@@ -260,7 +260,7 @@ export class RecordedActor {
     const { feed } = cell.extra!
     const plain: RecordedSnapshotWire = { ...this.#plain(), ...(feed !== undefined && { feed: feed.data() }) }
     const shape = shapeOfState(cell)
-    // The null prototypes must also be recorded for the objects that the behavior's `snapshot` hook has returned.
+    // Record which objects have no prototype, including those that the behavior's `snapshot` hook has returned.
     const bare = [...objectsIn(plain.state)].filter(one => isRecord(one) && Object.getPrototypeOf(one) === null)
     const deleted = this.#addedFields.deletedFieldsIn(plain.state)
     return {

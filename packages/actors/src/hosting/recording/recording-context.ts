@@ -185,7 +185,7 @@ const extend = (Base: typeof Context): ContextClass =>
     }
   }
 
-/** Copies the arguments of a timer or a watch. Each object gets a prototype, as it has at a replica that reads a snapshot. */
+/** Copies a timer's or watch's arguments, giving each object a prototype, as restoring them from a snapshot would. */
 function copyArgumentsForSnapshot({ core, cell }: Recording, args: unknown[]): unknown[] {
   const copy = core.copyFor(args, cell) as unknown[]
   for (const object of objectsIn(copy)) if (isRecord(object)) Object.setPrototypeOf(object, Object.prototype)

@@ -10,10 +10,10 @@ import { requestOf } from '../incoming.ts'
 import { markAsReplayed } from './copies.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
-/** The body of a POST that is replayed through middleware: an empty argument list, as middleware may expect JSON. */
+/** The body of a synthetic POST that tests access through middleware: no arguments, as middleware may expect JSON. */
 const EMPTY_CALL_BODY = '[]'
 const EMPTY_CALL_HEADERS = { 'content-type': 'application/json', 'content-length': String(EMPTY_CALL_BODY.length) }
-/** The headers that describe a request's body. The request that is replayed through middleware has no body. */
+/** Matches the headers that describe a body. The synthetic request that tests access through middleware drops them. */
 const BODY_HEADER_PATTERN = /^(content-(type|length|encoding)|transfer-encoding|expect)$/
 
 interface ResponseHead {
@@ -24,12 +24,12 @@ interface ResponseHead {
   readonly retryAfter: string | undefined
 }
 /**
- * Gives the application a copy of one real request, with another method, URL and further headers. Rejects if there is
- * no response in time.
+ * Sends a copy of a real request through the application's middleware, with another method, URL and further headers.
+ * Rejects if there is no response in time.
  */
 export type SendReplayedRequest = (method: string, url: string, more: IncomingHttpHeaders) => Promise<ResponseHead>
 
-/** Replayed requests use the real socket, from which middleware may read an address or a certificate. */
+/** Sends request copies through a server's middleware, on the real socket, whose address or certificate it may read. */
 export function createServerReplayer(server: Server, socket: Socket, given: IncomingHttpHeaders): SendReplayedRequest {
   return (method, url, more) => {
     const headers = headersOf(method, given, more)

@@ -6,7 +6,7 @@
 import { unescape } from 'node:querystring'
 import { decodeSegment } from './access-control.ts'
 
-/** Matches a URL that may not be canonical: its path has an escape, a dot segment, `//`, a host, or a rare character. Or it names an exact key. */
+/** Matches a URL that may not be canonical: with an escape, dot segment, `//`, host, rare character or `troupe-key`. */
 export const MAYBE_NON_CANONICAL_URL = /^(?:[^/]|[^?]*?(?:[^\w.~/?-]|\/[/.]))|troupe-key/
 /** Marks the URL of a redirect to a canonical path. A proxy that decodes paths would otherwise cause a loop. */
 export const REDIRECTED_PARAMETER = 'troupe-redirected'

@@ -16,10 +16,10 @@ const NODE_REQUEST_ID_HEADER = 'troupe-carrier'
 /** The open node:http requests that were given an id header, by that id. */
 const markedRequestsById = new Map<string, IncomingMessage>()
 const originalUrls = new WeakMap<IncomingMessage, string>()
-/** The path segments that show that a URL may be for a gateway: door names, and the last segment of each base path. */
+/** The path segments that show that a URL may be for a gateway: exposed actors' names, and each base path's end. */
 const gatewaySegments = new Set<string>()
 
-/** Starts adding an id header to requests for feeds, and to non-canonical URLs for this base or these doors. */
+/** Tags later requests for feeds, or with non-canonical gateway URLs, with an id that finds their node:http request. */
 export function startMarkingRequests(feedsPath: string, base: string, doors: readonly string[]): void {
   const isWatching = gatewaySegments.size > 0
   for (const name of [base, ...doors]) gatewaySegments.add(segmentsOf(name).at(-1)!)

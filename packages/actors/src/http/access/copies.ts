@@ -10,18 +10,18 @@ import type { HttpAnswer } from '../answer.ts'
 import { type Incoming, NodeIncoming } from '../incoming.ts'
 import { pathOfUrl } from './canonical-path.ts'
 
-/** The header with a replayed request's random id. It survives a framework that builds a request of its own. */
+/** The header that identifies a request copy sent through middleware, even if a framework rebuilds the request. */
 const REPLAY_ID_HEADER = 'troupe-check'
 const MIDDLEWARE_CHECK_KEY = Symbol('check')
 
-/** The progress of one replayed request through the application's middleware. */
+/** The progress of one access check, which sends a copy of a request through the application's middleware. */
 interface MiddlewareCheck {
   readonly id: string
-  /** The path at which the replayed request must arrive, with the gateway's base. */
+  /** The path, including the gateway's base, at which the request copy must arrive after the middleware. */
   readonly target: string
-  /** The start of the replayed request's path, up to and including the name of the door. */
+  /** The start of the request copy's path, up to and including the name of the exposed actor. */
   readonly door: string
-  /** True for a WebSocket upgrade, which the middleware sees only through this replayed request. */
+  /** True for a WebSocket upgrade, which the application's middleware sees only as this copy of the request. */
   readonly isUpgrade: boolean
   arrived?: Incoming | undefined
 }
@@ -41,7 +41,7 @@ export class ReplayedRequests {
     this.#base = base
   }
 
-  /** Replays a request through middleware by `send`. Resolves with its result, and the request if it reached `path`. */
+  /** Sends a request copy through middleware by `send`. Resolves with the result, and the copy if it reached `path`. */
   async track<T>(
     path: string,
     isUpgrade: boolean,
@@ -59,7 +59,7 @@ export class ReplayedRequests {
     }
   }
 
-  /** Answers a replayed request, or one that claims to be replayed. Returns undefined for any other request. */
+  /** Answers a request copy that the gateway sent through middleware, or a fake one. Undefined for other requests. */
   answer(incoming: Incoming): HttpAnswer | undefined {
     if (incoming.isMessage === true) return undefined
     const id = incoming.header(REPLAY_ID_HEADER) ?? findCheckWithoutHeader(incoming)?.id
@@ -87,9 +87,9 @@ function findCheckWithoutHeader(incoming: Incoming): MiddlewareCheck | undefined
   const { carrier } = incoming
   const ofCarrier = (carrier as RequestWithCheck)?.[MIDDLEWARE_CHECK_KEY]
   if (ofCarrier !== undefined && incoming instanceof NodeIncoming) return ofCarrier
-  // for a server's request, trust its own tag and not the async context, which a queue may take from another request
+  // trust a node:http request's own tag over the async context, which a middleware's queue may swap with another's
   const check = (carrier?.socket as { server?: unknown } | undefined)?.server ? ofCarrier : currentCheck.getStore()
   if (check === undefined || incoming.isLocal === true) return undefined
-  // middleware may read another door during a check, which is no replayed request. A POST may be a redirected one
+  // a GET for another exposed actor is the middleware's own request, not our copy. A POST may be our copy, redirected
   return incoming.method === 'POST' || `${pathOfUrl(incoming.target)}/`.startsWith(check.door) ? check : undefined
 }

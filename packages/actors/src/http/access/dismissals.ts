@@ -21,7 +21,7 @@ interface Link {
 export class Dismissals {
   #latest: Link = {}
   #callerListingCount = 0
-  /** For each caller in the latest listing: the number of the first listing from which it has been in every one. */
+  /** For each caller last listed for `api.dismiss`: the number of the listing since which it has been in every one. */
   #firstListingByCaller = new Map<string, number>()
 
   add(test: CallerPredicate): void {
@@ -29,8 +29,8 @@ export class Dismissals {
     this.#latest = this.#latest.next
   }
   /**
-   * Lists the callers of these kinds for a dismissal on another node. `visit` passes all known callers to its argument.
-   * A request that has begun before, and whose caller shows only later, counts as dismissed.
+   * Lists the callers of these identity kinds for another node's `api.dismiss`. `visit` passes each known caller to its
+   * argument. A request that began earlier, but whose caller is identified only later, counts as dismissed.
    */
   async list(kinds: readonly string[], visit: (note: CallerPredicate) => Promise<void>): Promise<ListedCaller[]> {
     const callers = new Map<string, Identity>()

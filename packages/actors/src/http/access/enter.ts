@@ -12,18 +12,18 @@ import { discardReply } from '../calls/streamed-reply.ts'
 import { Denied, notRun } from '../problem.ts'
 import type { AuthorizedRequest } from './access-control.ts'
 
-/** How long a passed `enter` check stays valid for a streamed reply, and how long a value waits for the next check. */
+/** While a reply streams: how long a passed access check (`enter`) stays valid, and a value waits for the next one. */
 const ENTER_RECHECK_INTERVAL_MS = 250
 
 interface EnterOptions {
-  /** The ref of the replica that must run the `enter` check, if it may not be just any. */
+  /** The replica that must run the access check (the door's `enter` handler), if not just any may. */
   readonly ref?: ActorRef
   readonly deadline?: number
-  /** The caller's session token, so that the `enter` check of an `available` actor sees the caller's earlier writes. */
+  /** The caller's session token, so that an `available` actor's access check sees the caller's earlier writes. */
   readonly session?: string | undefined
 }
 
-/** Runs the door's `enter` check, if it has one. Rejects if the actor does not admit the caller. */
+/** Asks the actor's access-check handler (the door's `enter` option), if any. Rejects if it refuses the caller. */
 export async function enter(request: AuthorizedRequest, options: EnterOptions = {}): Promise<void> {
   const { door, who: caller } = request
   if (door.enter === undefined) return
@@ -45,13 +45,13 @@ export async function enter(request: AuthorizedRequest, options: EnterOptions = 
   discardReply(reply)
   if (reply === false || reply === null) throw new Denied(403, 'forbidden', 'this is not for you')
 }
-/** True if the `enter` check has failed because its handler refused, and not because the actor did not answer. */
+/** True if an access check (a door's `enter` handler) failed by refusing, not because the actor did not answer. */
 export const isRefusalOfEnter = (error: unknown): boolean =>
   error instanceof Denied || (error instanceof Error && error.cause instanceof TroupeError && error.cause.ran === 'yes')
 
 /**
- * Returns the check that a streamed reply awaits before each value. It rejects once `enter` has refused the caller. A
- * value waits only briefly for a busy actor, whose turn may be the stream's producer.
+ * Returns the access check (the door's `enter` handler) that a streamed reply awaits before each value. It rejects once
+ * the caller is refused. It waits only briefly for a busy actor, whose turn may be the stream's producer.
  */
 export function createEnterRecheck(request: AuthorizedRequest, session: string | undefined): () => Promise<void> {
   let dueAt = performance.now() + ENTER_RECHECK_INTERVAL_MS

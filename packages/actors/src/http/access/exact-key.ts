@@ -18,7 +18,7 @@ const KEY_WITH_MERGED_SLASHES = /:\/[^/]+\//
 
 const withoutExtraSlashes = (key: string): string => key.split(/[/\\]/).filter(Boolean).join('/')
 
-/** Returns `path`, which is below the base, with the key that the query names. Throws Denied if the two disagree. */
+/** Returns `path` with the key from `?troupe-key=`, which proxies leave intact. Throws Denied if the keys disagree. */
 export function withExactKey(path: string, query: string | undefined): string {
   const named = query === undefined ? undefined : EXACT_KEY_IN_QUERY.exec(query)?.[1]
   if (named === undefined) {
@@ -37,8 +37,8 @@ export function withExactKey(path: string, query: string | undefined): string {
 }
 
 /**
- * Throws Denied for a call of the client of 0.8.0, which sends no exact key, if a proxy has turned the `%3A//` of a URL
- * in its key into `:/`. `Prefer: resumable` marks the calls of Troupe's clients, which never send a plain `:` in a key.
+ * Throws Denied if a proxy has turned `%3A//` in a key into `:/`, for a 0.8.0 client, which sends no `?troupe-key=`.
+ * Troupe's clients, recognized by `Prefer: resumable`, never send a plain `:` in a key.
  */
 export function refuseAmbiguousKey(incoming: Incoming, path: string): void {
   if (incoming.header('prefer')?.includes('resumable') === true && KEY_WITH_MERGED_SLASHES.test(path))

@@ -39,13 +39,13 @@ import { Limiter } from './limits.ts'
 const MAX_PASSED = 1_000
 /** The maximum total length of the paths and tokens that one connection remembers as checked. */
 const MAX_CHECK_CACHE_CHARS = 2 ** 18
-/** How long a request with a non-canonical path waits for its middleware check, which may be queued behind it. */
+/** How long a request with an unusually spelled path waits for its middleware check, which may be queued behind it. */
 const NON_CANONICAL_CHECK_TIMEOUT_MS = 2_000
 /** The Retry-After in seconds that a client gets, if the application's middleware answers 429 without one. */
 const DEFAULT_RETRY_AFTER_SECONDS = 5
 
 export interface MiddlewareDeps {
-  /** The path prefix under which the gateway serves its doors: its option `base`. */
+  /** The path prefix under which the gateway serves its actors: its option `base`. */
   readonly base: string
   readonly copies: ReplayedRequests
   /** The gateway's limit on the calls per second of one caller. */
@@ -54,7 +54,7 @@ export interface MiddlewareDeps {
   pathOf(target: string): [path: string, query: string | undefined]
   /** Returns true if this gateway serves the path, which is relative to the base. */
   serves(path: string): boolean
-  /** Returns true if the door of this name has the handler or event. */
+  /** Returns true if the actor exposed under the name `door` offers this handler or event. */
   exposes(door: string, name: string): boolean
   /** Returns true for an HTTP server that Troupe's `serve` has created, which has no application middleware. */
   isOwnServer(server: Server): boolean
@@ -68,22 +68,22 @@ interface PassedCheck {
   readonly cookies: readonly string[]
 }
 /**
- * Checks a feed (GET) or a call (POST) on a shared connection. `path` is the message's. Resolves with the request whose
- * headers the message inherits. Rejects with Denied.
+ * Checks one message of a shared connection, a subscription (GET) or a call (POST), against the application's
+ * middleware. Resolves with the request whose headers the message inherits. Rejects with Denied.
  */
 export type MessageCheck = (method: 'GET' | 'POST', path: string, authorization?: string) => Promise<Incoming>
 
-/** How replayed requests reach the application's middleware, for one real request. */
+/** How to send copies of one real request through the application's middleware, to check access. */
 interface ReplayRoute {
   readonly send: SendReplayedRequest
   /** The path at which the application has mounted the gateway. */
   readonly mountPath: string
-  /** The query of the real request, which may hold a token. */
+  /** The query of the client's original request, which may hold a token that middleware checks. */
   readonly query: string
-  /** The peer address of the real request. Bun and Deno report none for a replayed one. */
+  /** The client's address from its original request, as Bun and Deno report none for a copy of it. */
   readonly address?: string | undefined
 }
-/** A request that is replayed through the middleware to check access. `path` is canonical, and relative to the base. */
+/** A request copy sent through middleware to check access. `path` is canonical, and relative to the gateway's base. */
 interface ReplayedRequest {
   readonly method: string
   readonly path: string
@@ -116,8 +116,8 @@ export class MiddlewareChecks {
     return !isFromOtherRoute(url, path)
   }
   /**
-   * Passes a respelled request through the middleware at its canonical path. If the application is out of reach or
-   * does not answer, resolves with a redirect to that path. Rejects with Denied.
+   * Passes a request with an unusually spelled path through the middleware again, at its canonical path. If the
+   * application is unreachable or does not answer, resolves with a redirect to that path. Rejects with Denied.
    */
   async checkAtCanonicalPath(
     incoming: Incoming,
@@ -171,7 +171,7 @@ export class MiddlewareChecks {
     const route = this.#replayRouteOf(incoming)
     if (typeof route !== 'string') return this.#createMessageCheck(route)
     if (route === 'own') return undefined
-    // a request with an id header lacks its node:http request only if its client has disconnected
+    // do not warn if the request was tagged with an id: then its client has merely disconnected
     if (!hasNodeRequestId(incoming))
       this.#warnOnce(
         'an unknown application',
@@ -189,12 +189,12 @@ export class MiddlewareChecks {
     const [path, query] = this.#deps.pathOf(incoming.target)
     const route = this.#replayRouteOf(incoming)
     if (typeof route === 'string') return undefined
-    // the replay route already has an HTTP request's query, but a WebSocket message brings its own
+    // `route` already has the query of an HTTP request, but a WebSocket message brings its own
     const copy = { method: 'POST', path: canonicalPath(path), query: incoming.isMessage === true ? query : undefined }
     return (await this.#replayThroughMiddleware(route, copy)).incoming
   }
 
-  /** Returns how to replay a request through middleware: 'own' if there is none, 'unknown' if it cannot be reached. */
+  /** How to send a request's copy through middleware: 'own' if there is no middleware, 'unknown' if unreachable. */
   #replayRouteOf(incoming: Incoming): ReplayRoute | 'own' | 'unknown' {
     if (incoming.isLocal === true) return 'own'
     const carrier = nodeRequestOf(incoming)
@@ -233,7 +233,7 @@ export class MiddlewareChecks {
               headers: { ...headers, accept: 'text/event-stream' },
               subject: 'a feed',
             }
-      // all unknown handler names of a door are refused alike, so one middleware check serves for all of them
+      // all unknown handler names of an exposed actor are refused alike, so one middleware check serves for all
       const [door, name] = [copy.path.split('/', 1)[0]!, copy.path.slice(copy.path.lastIndexOf('/') + 1)]
       const isKnown = this.#deps.exposes(door, decodeURIComponent(name))
       const key = JSON.stringify(isKnown ? copy : [door, authorization])

@@ -13,7 +13,7 @@ export interface CallQueuePosition {
 }
 
 export class CallOrder {
-  /** For each door and key with a call that is not yet sent to its actor: resolves when the latest one is. */
+  /** For each actor with a WebSocket call that is not yet sent to it: resolves once the latest such call is sent. */
   readonly #lastCallByActor = new Map<string, Promise<void>>()
 
   /** Queues a WebSocket call behind earlier ones to the same actor. `target` is its path, with handler and query. */

@@ -51,7 +51,7 @@ export const messageCalls = {
   cancelAsk: byAll(['whole', 'flag'], (core, call: [number, boolean], from) =>
     core.cancellations.cancel(from, ...call),
   ),
-  /** Takes back a reply that arrived after its ask had ended. Answers true if its values are back in their channels. */
+  /** Puts the channel values in a reply that came after its ask ended back into their channels. True on success. */
   returnReply: byAll(['whole', 'any'], (core, call: [number, unknown], from) =>
     core.cancellations.returnValuesToChannels(from, ...call),
   ),

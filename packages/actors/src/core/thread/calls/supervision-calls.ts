@@ -45,8 +45,8 @@ export const supervisionCalls = {
     else stopChild(core, child)
   }),
   /**
-   * Sent for a parent to its child's thread: if the child no longer runs, the parent is notified and removes it. The parent
-   * may be a key's next actor, which has inherited the child.
+   * Tells a child's thread who its parent is now, such as a key's next actor that has inherited it. If the child no
+   * longer runs, the parent is notified and removes it.
    */
   parented: byAll(['ref', 'ref'], (core, [child, parent]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, child)
@@ -59,7 +59,7 @@ export const supervisionCalls = {
    */
   orphaned: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
-    // A `perNode` host finds its revived actor by itself, so that actor survives even if the host's state is fresh.
+    // A parent that lost its state stops the child, unless it is a `perNode` host, which finds its child again.
     if (isAlive(cell) && (cell.extra?.revivedFresh !== true || isPerNode({ parent: cell.address })))
       (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)

@@ -7,7 +7,7 @@ import { byAll, byNode, type ControlCallThread, list } from '../call-schemas.ts'
 
 export type LostShard = [group: string, shard: number, shards: number]
 
-/** On the main thread: emits `shardLost` and returns true, if the program listens and stays to rebuild the shard. */
+/** On the main thread: emits `shardLost` and returns true, if the program listens for it and is not shutting down. */
 export function emitShardLost(core: ControlCallThread, [group, shard, shards]: LostShard): boolean {
   if (core.hasListener?.('shardLost') !== true || !core.phase.isStaying) return false
   core.emit('shardLost', { group, shard, shards })

@@ -29,7 +29,7 @@ const reasons = new WeakSet<object>()
 interface SourceChannel {
   putBack(value: unknown): void
 }
-/** A received channel value that is a handler's whole reply, or its `field`. Weak, as the record outlasts the turn. */
+/** Where a reply holds a value taken from a channel: in `field`, or as all of it. Weak, as it outlasts the turn. */
 export interface ChannelValueInReply {
   readonly chan: WeakRef<SourceChannel>
   readonly field: string | undefined
@@ -80,8 +80,8 @@ export class CancellableAsk extends TimerNode implements Asker {
   /** True from the start of the turn until it ends or pipes. All its waits are then taken to be awaited. */
   ownsWork = false
   /**
-   * True once the turn has sent anything after receiving a channel value. It may have passed that on, so none is
-   * returned.
+   * True if the turn sent a message after receiving a channel value. It may have passed the value on, so a cancellation
+   * puts no value back into its channel.
    */
   #hasSentSinceReceive = false
   /** The values that the turn has taken from channels, which would be lost with its reply. */
@@ -130,7 +130,7 @@ export class CancellableAsk extends TimerNode implements Asker {
       this.cell.core.cancellations.rememberChannelValuesInReply(this.key, this.#findTakenValuesInReply(value))
     this.#caller.reply(value, from, method)
   }
-  /** Locates the channel values the turn has received in its reply. Empty if one is missing, or a shield was used. */
+  /** Finds the turn's received channel values in its reply. Empty if one is missing, or the turn used `ctx.shield`. */
   #findTakenValuesInReply(reply: unknown): ChannelValueInReply[] {
     if (this.#hasSentSinceReceive || this.#turn!.shields !== undefined) return []
     const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []
@@ -180,7 +180,7 @@ export class CancellableAsk extends TimerNode implements Asker {
     }
     const receiving = (this.#pendingReceive = result.then(end, () => end()))
   }
-  /** If the turn may have taken a channel value, returns a promise for its end, which the ask's cancellation awaits. */
+  /** Delays an ask's cancellation until its turn ends if that took a channel value, which would otherwise be lost. */
   awaitTurnIfValueTaken(): Promise<AskCancelResult> | undefined {
     if (this.#takenChannelValues.length === 0 && this.#pendingReceive === undefined) return undefined
     const ended = new Promise<AskCancelResult>(resolve => (this.#onEnded = () => resolve('received')))

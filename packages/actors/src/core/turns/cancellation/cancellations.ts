@@ -55,7 +55,7 @@ export class Cancellations {
     else if (!this.#core.peers.hasLost(thread)) calls.send(thread, 'followAsk', [number])
     return ask
   }
-  /** Cancels the ask `number` of `thread`. */
+  /** Cancels the ask with this `number` that was sent from `thread`. `isExpired`: its deadline has passed. */
   cancel(thread: number, number: number, isExpired: boolean): AskCancelResult | Promise<AskCancelResult> {
     const { platform, limits, nodes } = this.#core
     const takesReply = supports(nodes.releaseOf(thread), 'crossedReplies')
@@ -123,8 +123,8 @@ export class Cancellations {
     return CancelScope.of(cell)
   }
   /**
-   * Cancels an ask that its caller has given up, at the threads that follow it. Returns a promise if another thread
-   * must answer, or the handler may be about to reply with a channel's value.
+   * Cancels an ask that its caller has given up, on the threads that may be handling it (`followers`). Returns a
+   * promise if another thread must answer, or if the handler may be about to reply with a value taken from a channel.
    */
   withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): AskCancelResult | Promise<AskCancelResult> {
     const core = this.#core
@@ -155,7 +155,7 @@ export class Cancellations {
   isDeclared({ via, target, method }: Ask): boolean {
     return declaresCancellable(layersIn((via ?? target).protocol).at(-1)!.name, method)
   }
-  /** Sends an unread reply back to the handler's thread. Resolves with false, after a dead letter, if none takes it. */
+  /** Sends a late reply back, to return its values to their channels. On failure: a dead letter, and false. */
   async returnLateReply(ask: Ask, number: number, followers: readonly number[], reply: unknown): Promise<boolean> {
     const { calls, deadLetters, nodes, platform } = this.#core
     const offer = async (thread: number): Promise<unknown> => {

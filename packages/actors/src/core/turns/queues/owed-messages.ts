@@ -14,12 +14,10 @@ import { openTurns, type Turn } from '../turn.ts'
 import { managesOwnWork } from '../work/under-way.ts'
 import type { Mailbox } from './mailbox.ts'
 
-/** True if the actor passes messages on to others, as a proxy, a shard or the router of a pool does. */
+/** True if the actor only forwards messages to other actors, as those inside a sharded group or a pool do. */
 export const isRouter = ({ loaded, extra }: Cell): boolean => loaded?.isRouter === true || extra?.group !== undefined
 
-/**
- * True if a stop must wait for the actor's messages. False for goroutines, and for internal actors that get resends.
- */
+/** True if a stop must wait for the actor's messages. Not for goroutines, or internal actors whose senders retry. */
 export function mustDrainBeforeStop(cell: Cell): boolean {
   if (cell.extra?.run !== undefined) return false
   const traits = traitsOf(cell.address.protocol)
@@ -83,7 +81,7 @@ export class MailboxDrain {
   readonly #cell: Cell
   /** For each of the actor's four queues: how many of its oldest messages must be handled before the actor stops. */
   #remainingPerQueue = [0, 0, 0, 0]
-  /** How many held messages a router must still forward before it stops, and its total at the last check. */
+  /** How many held-back messages a router must forward before it stops, and how many it held at the last check. */
   #remainingHeldByRouter = 0
   #heldAtLastCheck = 0
   /** A stop waits for the turns whose serial numbers are above `#firstTurnSerial`, up to `#lastTurnSerial`. */
@@ -185,7 +183,7 @@ export class MailboxDrain {
     return count
   }
 
-  /** Counts the messages that a stop waits for in the first `queues` queues. Some may were dropped, as by overflow. */
+  /** Counts the messages that a stop waits for in the actor's first `queues` queues. Overflow may have dropped some. */
   #countRemainingQueued(queues: number): number {
     this.#remainingPerQueue = queuesOf(this.#cell).map((queue, at) =>
       Math.min(this.#remainingPerQueue[at]!, queue?.count ?? 0),

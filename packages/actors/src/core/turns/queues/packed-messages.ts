@@ -41,8 +41,8 @@ class UnpackedMessage {
 
 export class PackedMessages {
   /**
-   * A record's object is the message's sender, or the whole message if it is not packed. Its tag is the head, which
-   * lacks PARCEL if the argument is a flat record.
+   * The queued messages. Each record's object is the sender, or the whole message if it is not serialized. Its tag is
+   * the message's header, which lacks the PARCEL flag if the argument is an object of primitives.
    */
   readonly #queue: PackedQueue<From | UnpackedMessage>
   readonly #budget: MessageBudget

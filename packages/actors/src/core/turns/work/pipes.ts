@@ -12,7 +12,7 @@ export interface Pipe {
   readonly thread: number
   /** The name of the handler to call with the result. */
   readonly method: string
-  /** True if the piping actor has ended after a timeout, so that the pipe's result goes to its key's next actor. */
+  /** True if the actor that called `ctx.pipe` ended after a timeout, so the result goes to its key's next actor. */
   isRedirectedToKey?: boolean
 }
 /** A pending `ctx.pipe` (a promise whose result goes to a handler) as plain data, for an actor's move. */
