@@ -26,7 +26,7 @@ const THREAD_ENDED_SENTINEL = -1
 /** An actor's backpressure level. FEEDS_BACKLOG: it has sent to an actor that has a backlog, directly or indirectly. */
 export const [NO_BACKLOG, FEEDS_BACKLOG, HAS_BACKLOG] = [0, 1, 2]
 
-// The shared memory's layout, in 32-bit words. A backlog mark holds an actor's tag, its level and the marking thread.
+// Word offsets in the budget's shared memory. A backlog's entry has the actor's hash, its level and the writing thread.
 export const NEARLY_FULL_FLAG_INDEX = 0
 const THREAD_COUNT_INDEX = 1
 const LIMIT_KIB_INDEX = 2

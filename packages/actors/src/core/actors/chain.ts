@@ -19,5 +19,5 @@ export class Chain {
   }
 }
 
-/** The errors of nested asks that have expired because the caller of their turn had no more time. */
+/** The errors of asks made inside a handler that expired because the ask being handled had reached its own deadline. */
 export const expiredWithCaller: WeakSet<object> = new WeakSet()

@@ -85,7 +85,7 @@ export class StateCopyAnalysis {
     else this.#parentByObject.set(child, holder)
   }
 
-  /** Returns an object's path in the state, such as `.items[3]`. With `holder`, to its last place in `holder`. */
+  /** Returns an object's path in the state, such as `.items[3]`; with `holder`, its last occurrence in that parent. */
   pathOf(object: object, holder?: object): string {
     const steps = holder
       ? [...this.#pathStepsTo(holder), pathStepsFromParent(holder, object).at(-1)]

@@ -21,7 +21,7 @@ const SENDER_FAILURE_GRACE_MS = 20
 
 export interface SenderFailure {
   readonly error: PackedError
-  /** `pending`: other senders may be left. `final`: receivers get the error. `replaced`: another one has started since. */
+  /** After a sender threw. `pending`: others may be left. `final`: receivers fail. `replaced`: a new one began. */
   readonly phase: 'pending' | 'final' | 'replaced'
   /** True if the failed goroutine held both ends of the channel and never sent, so it may have been only a reader. */
   readonly mayBeReader: boolean
@@ -61,7 +61,7 @@ export interface GoroutineSender {
    * reader.
    */
   role: 'undecided' | 'sender' | 'reader'
-  /** Where the sending goroutine runs. `supervised` is the entry of a named goroutine, which outlasts its runs. */
+  /** Whether the sending goroutine runs on this thread or another. `supervised`: a named one, across restarts. */
   readonly kind: 'here' | 'elsewhere' | 'supervised'
   /** Returns the goroutine's id, or '' if it has none yet. */
   readonly id: () => string
@@ -92,7 +92,7 @@ export function reportGoroutineFailure(channels: SendableChannels, cell: Cell | 
   }
 }
 
-/** Records that `owner` sends on the channel. Call it at an end's first send, and at each while a sender has failed. */
+/** Records `owner` as a sender. Call it at the first send through a channel end, and at each after a sender threw. */
 export function recordChannelSend(chan: Chan, owner: Cell | undefined): true {
   if (owner === undefined || !recordChannelRole(chan, owner, 'sender')) chan.hasOtherSender = true
   if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') reportSenderEvent(chan, 'sent')
@@ -144,7 +144,7 @@ async function askForSenders({ core, chan }: Home, thread: number): Promise<Send
     .catch(() => ASSUMED_SENDER_REPORT)) as SenderReport
 }
 
-/** The channel homes that are polling other threads for senders, with whether the answers are outdated already. */
+/** The channels for which other threads are being asked if a sender is left, with whether the answers are stale. */
 const runningSenderChecks = new WeakMap<Home, { isStale: boolean }>()
 
 /** Fails a channel for good if a sender has thrown and none is left. Call it whenever the senders or peers change. */

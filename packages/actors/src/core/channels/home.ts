@@ -54,9 +54,9 @@ export class Home {
   room: Room | undefined = undefined
   /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
-  /** For the next RingControl: until `received` reaches this, the backlog is one that has been copied into a ring. */
+  /** Until `received` reaches this count, the buffered values include some already copied to shared memory. */
   copiedUntil = 0
-  /** True if that backlog has also had its second ring, for a thread that polls it. */
+  /** True if the buffered values were copied to shared memory a second time, for a thread that polls the channel. */
   isCopiedTwice = false
   /** A copy of the next values in shared memory, so that `tryReceive` on other threads of the process can take them. */
   preview: Preview | undefined = undefined
@@ -100,7 +100,7 @@ export class Home {
 
   // ── non-blocking operations ─────────────────────────────────────────────────────────────────────────────────
 
-  /** Flags (way.ts) for the channel operations that would not block. Revocable credit counts as free capacity. */
+  /** Flags (way.ts) for the operations that would not block. Slots lent to other threads count as free if revocable. */
   get readiness(): number {
     const { state, buffer, chan } = this
     if (chan.way.kind === 'ring') return chan.way.readiness

@@ -21,14 +21,14 @@ import { type HeldValue, isDetached, packable } from './value.ts'
 import type { Waiter } from './waiter.ts'
 import { NOTHING } from './way.ts'
 
-/** Operations that follow a preview sooner than this get the next one only from a timer, after DELAY_MS. */
+/** If a channel is used this soon after its next values were copied to shared memory, the next copy waits DELAY_MS. */
 const MIN_INTERVAL_MS = 0.5
 const DELAY_MS = 2
 /** The initial number of slots in the shared-memory copy of a channel's next values. A huge backlog gets no more. */
 const INITIAL_PREVIEW_CELLS = 64
 /** The shared-memory copy of a channel's next values takes no further value once it has this many bytes. */
 const MAX_PREVIEW_BYTES = 4 * 2 ** 20
-/** A large preview that no try empties delays the next by 1 ms for each so many values and bytes, to limit the copying. */
+/** A large shared-memory copy of values that `tryReceive` does not empty delays the next by 1 ms per this much. */
 const PREVIEW_COPY_RATE_PER_MS = { values: 64, bytes: 2 ** 18 }
 
 /** Returns the key under which a channel's preview (its next values in shared memory) is listed. No channel has it. */
@@ -67,7 +67,7 @@ export class Preview {
     timers.set(this.#timer, Math.max(this.#nextPreviewAt, platform.now() + DELAY_MS))
     this.publishSoon()
   }
-  /** Ends a preview from which tries have taken values. A try that has missed leaves it for the next. */
+  /** Withdraws the shared-memory copy of the channel's next values, but only if a `tryReceive` has taken some. */
   endIfValuesTaken(): void {
     if (this.#publishedPreview !== undefined && hasLostValuesToTries(this.#publishedPreview)) this.interrupt()
   }
@@ -95,7 +95,7 @@ export class Preview {
     shown.bytes -= bytes
     this.#unpinSoon(pins)
   }
-  /** Shows the values once the running operation has ended, and ahead of the first try on an end that is being encoded. */
+  /** Copies the next values to shared memory after this operation, before a channel end being sent can be polled. */
   publishSoon(): void {
     const { platform, channels } = this.#home.core
     if (platform.now() >= this.#nextPreviewAt) channels.entries.deferRingCopy(() => this.#publish())
@@ -154,7 +154,7 @@ export class Preview {
         scratch.encode(core, packable(value))
         const bytes = scratch.end - scratch.start
         shown.bytes += bytes
-        // Encoding runs the user's codecs, which may have used the channel and so ended this preview.
+        // Encoding runs the user's codecs, which may have used the channel and so withdrawn this shared-memory copy.
         if (this.#publishedPreview !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
           entries.undo()
           return false
@@ -196,7 +196,7 @@ export class Preview {
     this.#unpinSoon(values.flatMap(({ pins }) => pins))
     if (taken.length > 0) home.settle()
   }
-  /** Unpinning a channel end may free this very channel, so that waits until its current operation has ended. */
+  /** Releasing a channel end inside a value may free this very channel, so wait until its operation has ended. */
   #unpinSoon(pins: readonly ChannelKey[]): void {
     for (const key of pins) void Promise.resolve().then(() => this.#home.core.channels.entries.unpin(key))
   }
@@ -218,7 +218,7 @@ export function takePreviewedValue(chan: Chan): HeldValue {
     const outcome = ring.pop(rings.incoming, 0)
     if (holds && outcome === 'ok') claims.chooseHeld(...claim)
     else if (holds) claims.release(...claim)
-    // A ring that is sealed but still listed means that the next value did not fit. An ended preview is unlisted first.
+    // A sealed buffer that is still published means that the next value did not fit: a withdrawal unpublishes first.
     return outcome === 'sealed' && gauge.ringOf(entry.key) !== seats.address ? 'blocked' : outcome
   })
   if (outcome !== 'ok' && outcome !== 'sealed') return NOTHING

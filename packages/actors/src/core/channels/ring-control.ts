@@ -43,7 +43,7 @@ export class RingControl {
   #stayTimer: Alarm | undefined = undefined
   /** How many values must leave the buffer before the rest fit into a ring. */
   #misfits = 0
-  /** How many of the values that were last copied into a ring must still be received before another ring opens. */
+  /** How many values must still be received before the channel's buffer is copied to shared memory again. */
   #receivesBeforeNextRing: number
   #localValuesToSeal = FIRST_LOCAL_VALUES
   /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
@@ -155,7 +155,7 @@ export class RingControl {
       core.channels.entries.undo() // The receiver on this thread may not need the codec that has failed.
     }
     scratch.clear()
-    // The copy counts even if the ring is not used after all.
+    // Count this copy of the buffer to shared memory towards the limit on copying, even if it ends up unused.
     this.#home.isCopiedTwice = this.#receivesBeforeNextRing > 0
     this.#receivesBeforeNextRing = index - MAX_VALUES_TO_COPY_FROM_RING
     if (index < buffer.count) this.#misfits = index + 1

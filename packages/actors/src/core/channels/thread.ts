@@ -49,7 +49,7 @@ export interface ChannelThread extends ValueThread {
   readonly stalls: MessagingThread['stalls'] & { isBlocked(thread: number): boolean }
   readonly goroutines: {
     readonly pipelines: PipelineRules
-    /** Called when a moving actor sends on or closes a channel, perhaps to end the goroutines that read it. */
+    /** Called when a moving actor sends on or closes a channel, which may make its goroutines return unfinished. */
     markReadersInterrupted(cell: Cell, chan: Chan): void
   }
   readonly calls: MessagingThread['calls'] & {

@@ -1,37 +1,37 @@
 // Decides whether a channel's buffer is in a ring or at its home. Other code only reports reasons for the home, through
 // `Chan.requestHeapBuffer`, and ring-control.ts carries the decision out.
 
-/** Leaving a ring copies its values to the heap, so a larger backlog stays there unless it must move. */
+/** A channel that buffers more values than this stays in shared memory unless it must leave, as leaving copies them. */
 export const MAX_VALUES_TO_COPY_FROM_RING = 1_024
 
 /**
- * An event ends a ring, and a new one may follow at once. A state also prevents the next ring while it lasts. An optional
- * reason ends only a ring with a small backlog.
+ * The reasons to move a channel's buffer from shared memory to the heap. After an `event` it may move back at once; a
+ * `state` keeps it on the heap while it lasts. An `optional` reason moves only a buffer with few values.
  */
 const HEAP_BUFFER_REASONS = {
   /** A value does not fit into the channel's shared-memory ring, or another thread has sealed the ring. */
   sealed: 'event',
-  /** A channel operation must take effect after others that were sent to the home, or that wait on other threads. */
+  /** A channel operation must take effect after others that went to the owning thread, or wait on other threads. */
   order: 'event',
-  /** A thread of this process has ended, and the ring may point into its memory. */
+  /** A thread of this process has ended, and the channel's shared buffer may point into that thread's memory. */
   threadEnded: 'event',
   /** No other thread holds an end of the channel any more, so it needs no shared memory. */
   unshared: 'event',
   /** Only the owning thread sends and receives, which is faster in its own heap than in shared memory. */
   localUse: 'optional event',
-  /** The channel's ring has grown and is now idle, so a small one should replace it. */
+  /** The channel's shared-memory buffer has grown and is now idle, so a small one should replace it. */
   oversized: 'optional event',
   /** Another node holds an end of the channel. */
   otherNode: 'state',
   /** The channel's buffer holds a value that cannot be put into shared memory. */
   misfit: 'state',
-  /** The buffer has a large backlog that has been in a ring and back. A thread that polls it gets one more copy. */
+  /** The buffer's many values have been copied to shared memory and back. A polling thread gets one more copy. */
   copiedBacklog: 'state',
   /** Operations of other threads are on their way to the channel's owner, or a close waits for them. */
   inTransit: 'state',
   /** A stopped receiver is returning a value to the channel, or a loop with `prefetch` may do so. */
   returnedValue: 'state',
-  /** A waiter has lost its turn in a ring because its thread was late. */
+  /** A blocked send or receive was overtaken in shared memory, because its thread was slow to wake up. */
   overtaken: 'optional state',
   /** The thread that owns the channel, or one that holds an end of it, is about to exit or leave the cluster. */
   leaving: 'state',

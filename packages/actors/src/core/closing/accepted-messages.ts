@@ -35,7 +35,7 @@ export class ShutdownMessageDrain {
   readonly #core: ClosingThread
   /** The actors that have not yet handled their messages from before the close, or have stopped before that. */
   readonly #actorsWithBacklog = new Set<Cell>()
-  /** The actors that were still handling a tell from before the close when `handle` returned. */
+  /** The actors still running the handler of a tell from before the close, once their mailboxes had drained. */
   readonly #actorsHandlingTells = new Set<Cell>()
   /** Set when the stopping actor of a sharded key returns its queued messages to its router. */
   hasReturned = false
@@ -66,8 +66,8 @@ export class ShutdownMessageDrain {
     return countStartedTurns(routers)
   }
   /**
-   * Waits until the other actors have handled what they have now. Resolves with 0, unless some messages have gone
-   * elsewhere since the last call. The result then grows with the number of messages that wait on this thread.
+   * Waits until all actors but routers have handled their queued messages. Resolves with 0, unless messages have moved
+   * with an actor or gone back to a router since the last call: then with 1 + the number waiting on this thread.
    */
   async handle(): Promise<number> {
     const cells = await this.#handle([...this.#core.directory].filter(cell => !isRouter(cell)))
@@ -76,7 +76,7 @@ export class ShutdownMessageDrain {
     this.hasReturned = false
     return areElsewhere ? 1 + countWaitingMessages([...this.#core.directory].filter(mustDrainBeforeStop)) : 0
   }
-  /** Waits for the tells from before the close that were still being handled when `handle` returned. */
+  /** Waits for the handlers of tells from before the close that were still running once the mailboxes had drained. */
   async finishTells(): Promise<void> {
     await Promise.all(Array.from(this.#actorsHandlingTells, cell => MailboxDrain.of(cell).waitForRunningTells()))
   }
@@ -94,7 +94,7 @@ export class ShutdownMessageDrain {
   /** Waits until each of these actors has been idle once. Resolves with the number of turns that they have started. */
   async settle(all: Iterable<Cell> = this.#core.directory): Promise<number> {
     const { phase, nodes } = this.#core
-    // Until a leaving node retires, other nodes keep its pinned actors and proxies busy, so do not wait for those.
+    // While this node is leaving, other nodes keep sending to the actors that cannot move, so do not wait for those.
     const serves = phase.isLeaving && nodes.hosting.some(({ state }) => state === 'up')
     const cells = [...all].filter(cell => mustDrainBeforeStop(cell) && !(serves && roleOf(cell) !== 'actor'))
     await Promise.all(this.#busyActorsOf(cells).map(cell => MailboxDrain.of(cell).waitUntilIdle()))

@@ -146,7 +146,7 @@ export class CloseStages {
   get pendingHooks(): number {
     return this.#hooked.size + this.#shielded.size + this.#jobs.size
   }
-  /** Counts a message that a stopping actor has taken as progress of the shutdown, until the `stopping` hooks begin. */
+  /** Notes that the shutdown is not stuck, as a stopping actor took a message. Ignored once `stopping` hooks run. */
   onDrainProgress(): void {
     if (!this.#core.phase.isStopping) this.#progress++
   }
@@ -324,7 +324,7 @@ export class CloseStages {
       for (const cell of cells) {
         if (cell.extra!.run!.supervised !== undefined) directory.at(routes.of(cell.parent!))?.extra!.supervisor?.hold()
         if (this.endsJobs && cell.extra!.run!.supervised !== undefined) cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
-        // Record the interrupted goroutine here: only in a later phase does a stop itself fail the channels left open.
+        // Record that the goroutine was cut off, so that its open channels fail. Only later does a stop do that itself.
         if (!this.#core.phase.isRetired) noteCutHolder(cell, 'cut')
         cell.extra!.run!.interrupt(this.#shielded.has(cell) ? until - platform.now() : undefined)
         requestStop(cell, false)

@@ -169,8 +169,8 @@ export class Close {
   }
 
   /**
-   * Lets all actors handle the messages that wait or are in transit, and then lets their jobs end. After those and after
-   * `other`, which may send more, they handle what has been caused. `movedUntil` is one of the `JobDeadlines`.
+   * Lets all actors handle their queued and in-transit messages, and lets job goroutines end. Then awaits `other`, and
+   * the messages that all this has caused. `movedUntil` is the deadline for goroutines whose actors have moved.
    */
   async finishWork(other?: Promise<unknown>, movedUntil = Infinity): Promise<void> {
     if (this.#ending.messages !== 'handle') return
@@ -178,7 +178,7 @@ export class Close {
     const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
     const until = platform.now() + messagesMs
     const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
-    // Services end first, so that a handler's send restarts them. A restarted service reads its channel to the end.
+    // End the service goroutines first: a handler's send then restarts one, and it reads its channel to the end.
     if (this.#ending.finishesJobs)
       for (const thread of this.threads) this.#send(thread, { stage: 'services' }).catch(() => {})
     if (this.#isThreadIdle && (this.wasIdle = await this.#confirmAllThreadsIdle())) return
@@ -261,7 +261,7 @@ export class Close {
       0,
     )
   }
-  /** Sends a shutdown request to all threads, without waiting for blocked ones. Those may yet report their messages. */
+  /** Sends a shutdown request to all threads. Blocked ones are not awaited, but may still report their messages. */
   #requestStepFromThreads(
     request: CloseRequest,
     { isLate, blockedMs }: MessageDrainLimits,

@@ -17,13 +17,13 @@ export type CallerPredicate = (who: Identity) => boolean
 export type ListedCaller = [key: string, who: Identity]
 
 export interface DismissingGateway {
-  /** Lists the callers of these identity kinds with an open request or feed. Any the list may miss is dismissed. */
+  /** Lists the HTTP callers of these kinds with an open request or feed. Any it may miss must authenticate again. */
   listCallers(kinds: readonly string[]): Promise<ListedCaller[]>
   /** Makes the callers at this gateway for which `test` returns true authenticate again. */
   dismissLocalCallers(test: (who: Identity, key: () => string) => boolean): void
 }
 
-/** What a gateway uses to dismiss callers. core/thread/standalone.ts implements it for a single process. */
+/** Lets a gateway make HTTP callers authenticate again on all nodes. For one process: core/thread/standalone.ts. */
 export interface ClusterDismissals {
   readonly gateways: Set<DismissingGateway>
   /** Makes matching callers authenticate again on all nodes. Resolves with the nodes that did not confirm in time. */
@@ -34,7 +34,7 @@ interface Dismissal {
   readonly kind: string
   readonly test: CallerPredicate
   readonly at: number
-  /** For each node id whose exchange has ended: whether the node has confirmed the dismissal. */
+  /** For each node id that is no longer awaited: whether it has confirmed that its callers must authenticate again. */
   readonly outcomes: Map<string, boolean>
   readonly resolve: () => void
 }
@@ -50,7 +50,7 @@ export class DismissalExchange implements ClusterDismissals {
   readonly gateways = new Set<DismissingGateway>()
   readonly #core: ClusterThread
   readonly #recentDismissals = new Set<Dismissal>()
-  /** The ids of the nodes with which dismissals are being exchanged. */
+  /** The ids of the nodes that are being told right now which of their HTTP callers must authenticate again. */
   readonly #nodesBeingSynced = new Set<string>()
 
   constructor(core: ClusterThread) {

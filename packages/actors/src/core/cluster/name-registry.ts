@@ -115,7 +115,7 @@ export class NameRegistry extends NameTable {
       this.enterAndProbe({ name, address, claimer: to })
   }
   protected override enterAndProbe(entry: NameEntry): void {
-    // The release comes from the actor's new process, so it may have overtaken the notice of the move.
+    // Skip a name that the moved actor has already released: that release may have overtaken the notice of its move.
     if (this.entries.has(keyOf(entry.name, entry.address)) || !this.#released.has(entry.address.id))
       super.enterAndProbe(entry)
   }

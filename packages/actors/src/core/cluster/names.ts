@@ -33,7 +33,7 @@ export class ClusterNames extends Names {
   readonly #registry: NameRegistry
   /** The ids of this thread's actors whose first claim of a name is still waiting for the registry's answer. */
   readonly #claiming = new Set<string>()
-  /** On the main thread: the granted names by key, for lookups that need no registry. */
+  /** On the main thread: this process's actors with confirmed names, so a lookup need not ask the name registry. */
   readonly #localByKey = new Map<string, Address>()
   /** On the main thread: the named actors that have just stopped here, or left this process. */
   readonly #tombstones: NameTombstones

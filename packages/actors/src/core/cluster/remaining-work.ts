@@ -118,8 +118,8 @@ function followsMovedActor({ core, extra, parent }: Cell): boolean {
 }
 
 /**
- * True for a goroutine whose actor is still on this node, as a pinned one is. Only the shutdown after the first drain of a
- * leave asks it to end, so that drain must not wait for it. The last drain does.
+ * True for a goroutine whose actor cannot move off this leaving node. Only the node's shutdown asks it to end, so the
+ * wait for remaining work before the shutdown must skip it. The wait after the shutdown includes it.
  */
 function isGoroutineEndedByShutdown(cell: Cell): boolean {
   const run = cell.extra?.run

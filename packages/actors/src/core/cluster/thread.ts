@@ -17,7 +17,7 @@ import type { Sites } from '../peers/sites.ts'
 
 type ClusterThreadBase = FailoverThread & ClosingThread & NameThread
 
-/** A thread of a node. It has installed core/thread/cluster-part.ts. */
+/** The runtime of a thread in a cluster node, including the services that core/thread/cluster-part.ts adds. */
 export type ClusterThread = JoinableThread & ClusterServices & { readonly core: ClusterThread }
 
 /** The services that only the threads of a node have. core/thread/standalone.ts has those of any other thread. */

@@ -9,7 +9,7 @@ import type { NodeInfo } from '../peers/node-settings.ts'
 import { supports } from '../peers/release.ts'
 import type { FailoverThread } from './thread.ts'
 
-/** `ms` is the longest lease of a running server. For one that has ended, it is the time until its last lease ends. */
+/** A lock server's report. `ms` is its longest lease, or, once it has ended, the time until its last lease ends. */
 export type LeaseReport = [name: string, server: string, ms: number, hasEnded: boolean]
 
 interface Server {
@@ -34,7 +34,7 @@ export class LeaseServers {
     this.#core = core
   }
 
-  /** Sends a report to the main threads of all nodes. */
+  /** Tells the main threads of all nodes how long a lock server's leases can last. */
   report(...report: LeaseReport): void {
     const { platform, calls, nodes } = this.#core
     if (platform.thread === 0) this.note(...report)
@@ -47,7 +47,7 @@ export class LeaseServers {
   }
   note(...[name, server, ms, hasEnded]: LeaseReport): void {
     const now = this.#core.platform.now()
-    // The oldest come first, and a running server may stay for ever.
+    // Forget ended lock servers whose leases ran out long ago, oldest first. Running ones may stay for ever.
     for (const [id, known] of this.#servers) {
       if (!known.hasEnded) continue
       if (now < known.reportedAt + known.ms + TOMBSTONE_MS) break
@@ -67,8 +67,8 @@ export class LeaseServers {
   }
 
   /**
-   * On the main thread, for a new server: reports the earlier ones of its name as ended, and returns for how many ms
-   * their leases can run. `longest` stands in for that of an unknown server.
+   * On the main thread, for a new lock server: reports earlier servers of its name as ended, and returns for how many
+   * ms their leases can still run. `longest` is the lease assumed for a lost server that never reported.
    */
   succeed(name: string, successor: string, longest: number): number {
     let ms = Math.max(0, this.#lastUnreportedLossAt + longest - this.#core.platform.now())

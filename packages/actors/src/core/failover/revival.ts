@@ -286,8 +286,8 @@ export class Revival {
     else core.checkpoints.placed(cell)
     if (keys.length > 0) core.checkpoints.reviveKeys(cell, keys)
     if (move?.[0] === 'committed' && more.name !== undefined) core.names.moved(more.name, address, platform.thread)
-    // The actor of a key stops unless its host still knows it, or the key would get a second one. Any child stops if its
-    // parent has not come back.
+    // A revived actor of a sharded key stops unless its host still knows it, or the key would get a second actor. Any
+    // revived child stops if its parent was not revived.
     const hasEnded = (parent: Address): boolean => parent.present === undefined && !!core.unreachable(parent)
     if (cell.parent !== undefined)
       this.onEnd.push(() => {

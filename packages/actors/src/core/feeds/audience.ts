@@ -84,8 +84,8 @@ export class Audience {
     else if (!this.#core.phase.isStoppingAll) this.#share(member.subscription.to)
   }
   /**
-   * Asks where a new member's events begin, unless the shared subscription knows that already. The request is that of a
-   * probe, and one serves all who wait.
+   * Asks the publisher at which event a new subscriber starts, unless this thread's shared subscription knows already.
+   * The request subscribes nobody, and one serves all waiting subscribers.
    */
   confirmSharedSubscription(cell: Cell, subscription: SubscriptionWire): Promise<SubscriptionConfirmation> | undefined {
     if (this.#shared?.history !== undefined) return undefined

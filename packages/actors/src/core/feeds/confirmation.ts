@@ -23,7 +23,7 @@ import { Feed, type FollowRequestWire } from './feed.ts'
  * The share of `askDeadline` for which a turn waits for a publisher to confirm. The rest is for the turn's own reply.
  */
 const CONFIRM_SHARE_OF_ASK_DEADLINE = 0.5
-/** The statuses in which an actor's feed is surely its real one. In others, a subscription waits in the mailbox. */
+/** The actor statuses in which a subscription can be confirmed on arrival. In others, it waits in the mailbox. */
 const STATUSES_WITH_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
 
 type FollowArguments = readonly [follower: ActorRef, token: number | string, request: FollowRequestWire]

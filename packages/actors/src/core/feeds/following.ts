@@ -180,7 +180,7 @@ export class Following {
   }
   #abandonPublisher(): void {
     this.#cancelHandoverTimeout = undefined
-    // The loss is sent as a message, because only the listener's turn reports what a program's callback throws.
+    // Report the publisher's loss by a message to this actor, as errors of user callbacks are reported only in a turn.
     this.#self.tellUnknown(HEARD, [this.token, { at: `${this.history!.born}.-1`, events: [], lost: true }])
   }
   #applyUpdateInOrder(update: FeedUpdateWire): void {

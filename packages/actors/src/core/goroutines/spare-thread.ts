@@ -113,7 +113,7 @@ export class SpareThread {
     this.#core.later(SAMPLE_INTERVAL_MS, () => this.#sample())
     return start
   }
-  /** Places all goroutines whose start is deferred, also as stages of a pipeline. */
+  /** Starts all goroutines that still wait for a thread to be chosen, including pipeline stages. */
   placeAll(): void {
     this.#endWait()
     for (const stage of this.#spread.stages.deferred) stage.place()

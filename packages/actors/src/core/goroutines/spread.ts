@@ -68,7 +68,7 @@ export class GoroutinePlacer {
     if (placed === undefined || placed.count === 0) return false
     return placed.countCompetingGoroutines(protocol, platform.now()) > 0 || platform.threadStatus?.(thread) === 'busy'
   }
-  /** True if a goroutine of this definition runs, or is about to as a stage. */
+  /** True if a goroutine of this definition runs, or is a pipeline stage that waits for its thread to be chosen. */
   isRunning(protocol: number): boolean {
     if (this.stages.deferred.values().some(stage => stage.protocol === protocol)) return true
     return this.#loadByThread.some(placed => (placed?.countByProtocol.get(protocol) ?? 0) > 0)

@@ -11,24 +11,24 @@ import type { Waiter } from '../channels/waiter.ts'
 import { DeferredStart, IDLE_SAMPLES, MAX_SAMPLES, SAMPLE_INTERVAL_MS, type Started } from './spare-thread.ts'
 import type { GoroutineThread } from './thread.ts'
 
-/** The main thread, one worker and the spare thread. With more workers, stages are spread anyway. */
+/** The main thread, one worker and one extra for goroutines. With more threads, pipeline stages are spread anyway. */
 const THREADS_ON_TWO_CORES = 3
-/** A value that keeps a thread busy for this many samples is worth a round trip. Fewer could be a cold start. */
+/** A pipeline stage gets its own thread if its neighbor is sampled busy this often. Fewer could be a cold start. */
 const MIN_WORK_SAMPLES = 20
-/** A source's first value includes the time for its set-up. If that value takes longer than this, it says nothing of the next. */
+/** If a pipeline's first value takes longer than this, the time is put down to set-up, not to work for each value. */
 const MAX_FIRST_VALUE_MS = 250
-/** Each stage waits for the one before it, so only this many wait at a time. */
+/** The most pipeline stages that may wait for a thread to be chosen. Limited, as each waits for the one before it. */
 const MAX_DEFERRED = 64
 /** The search for channels looks at this many values of a goroutine's arguments, the outermost first. */
 const MAX_SEARCHED_VALUES = 256
 
-/** A running goroutine that has a channel without a capacity. `index` tells which of its such channels that is. */
+/** A running goroutine with an unbuffered channel. `index` is that channel's position among its unbuffered ones. */
 interface ChannelUser {
   readonly protocol: number
   readonly index: number
   readonly sides: number
   readonly started: Started
-  /** All channels among its arguments. */
+  /** All channels among the goroutine's arguments. */
   readonly channels: readonly Chan[]
 }
 /** Starts a goroutine. With `chooseThread`, the start is deferred, and that function is called when it is placed. */
@@ -68,7 +68,7 @@ export class StagePlacement {
     const { platform } = this.#core
     const { spare } = this.#core.goroutines.spread
     let isApart = false
-    // Only a choice by load considers the spare thread, on which the partner may run.
+    // Picks the thread `home` by rating all others as busier, as only a choice by load can pick the spare thread.
     const beside = (home: number): number => platform.chooseThread(undefined, thread => Number(thread !== home))
     const stage = start(() => (isApart ? undefined : beside(partners[0]!.started.address.home))) as DeferredStart
     if (this.deferred.size >= MAX_DEFERRED || !spare.mayWait) return stage.place()
@@ -82,7 +82,7 @@ export class StagePlacement {
     })
     return stage
   }
-  /** Samples the first partner's thread, until that has computed for long enough or waits. */
+  /** True if a goroutine connected to the new stage computes long enough per value that separate threads pay off. */
   async #computes(stage: DeferredStart, partners: readonly ChannelUser[], links: readonly Chan[]): Promise<boolean> {
     const { platform } = this.#core
     const isRemote = (waiter: Waiter | undefined): boolean => waiter !== undefined && waiter.thread !== platform.thread
@@ -94,12 +94,12 @@ export class StagePlacement {
       const thread = partners[0]!.started.address.home
       const activity = platform.spareThread!.activityOf(thread)
       if (activity !== 'starting') samples++
-      // A partner has begun once its thread has registered with its channels.
+      // Skip this sample until the connected goroutine has started, which shows in its thread being known to a channel.
       if (partners[0]!.channels.every(({ home }) => home?.peers?.has(thread) === false)) continue
-      // What the partners have done before their first input is set-up.
+      // Restart the count at the connected goroutines' first input, as their work before it was only set-up.
       if (!hasInput && partners.some(({ channels }) => channels.some(hasCarriedValue)))
         [hasInput, busySamples] = [true, 0]
-      // Other goroutines may keep the thread busy while a partner waits for the new stage.
+      // A busy thread may be running other goroutines, so check if the connected one is only waiting for the new stage.
       const unused = links.filter(chan => !hasCarriedValue(chan)).map(({ home }) => home!)
       const hasOutput = unused.some(({ senders }) => isRemote(senders.first))
       const awaitsInput = !hasInput && unused.some(({ receivers }) => isRemote(receivers.first))
@@ -112,14 +112,14 @@ export class StagePlacement {
   }
 }
 
-/** True if a value has been received from the channel. A home moves to another thread only because that one uses it. */
+/** True if a value has been received from the channel. Assumed if another thread owns it: only use moves it there. */
 function hasCarriedValue({ home, port }: Chan): boolean {
   if (port !== undefined || home === undefined) return port?.ring.received !== 0
   const users = [home, ...(home.peers?.all ?? [])]
   return users.some(({ sent }) => sent) && users.some(({ received }) => received)
 }
 
-/** Returns the channels among the arguments, also in arrays and plain objects, with their ends' sides. It calls no getter. */
+/** Finds the channels in the arguments, also in arrays and plain objects, with send/receive flags. Calls no getter. */
 export function channelsIn(args: readonly unknown[]): Map<Chan, number> {
   const channels = new Map<Chan, number>()
   const values = [...args]

@@ -62,7 +62,7 @@ export function handleRunEndRequest(
   const { promise, resolve } = Promise.withResolvers<GoroutineRunOutcome>()
   void awaitRunOutcome(runner).then(resolve)
   if (wish === 'await') return promise
-  // The request is repeated after any thread is lost, so only one from another thread supersedes the earlier request.
+  // An end request is resent after any thread loss, so only one from a different thread replaces the previous request.
   if (runner.successor?.thread !== from) runner.successor?.supersede()
   runner.successor = { thread: from, supersede: () => resolve('superseded') }
   if (runner.supervised !== undefined) askGoroutineToEnd(cell, 'its actor has moved, or has newer code')

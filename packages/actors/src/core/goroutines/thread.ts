@@ -62,7 +62,7 @@ export interface GoroutineThread extends ClosingThread {
     awaitRunEnd(goroutine: Address, wish: RunEndRequest): Promise<GoroutineRunOutcome>
     /** Sends a request about the supervised goroutine `name` to its actor, wherever that is. */
     supervise(actor: Address, name: string, request: SupervisorRequest): Promise<unknown>
-    /** Tells a goroutine's thread that a return of that goroutine will leave its work unfinished (succession.ts). */
+    /** Tells a goroutine's thread to count it as interrupted, not finished, when it returns (succession.ts). */
     markUnfinished(goroutine: Address, channel: string): void
   }
 }

@@ -194,7 +194,7 @@ export class Groups {
   serves({ id }: Address, group: Group): void {
     this.#routers.set(id, group)
   }
-  /** Returns the keyed group of a proxy on this thread, or of a router that this thread sends to. */
+  /** Returns the group (one actor per key) whose calls are forwarded by this actor, if this thread knows it. */
   groupOf({ id, present }: Address): KeyedGroup | undefined {
     return present?.extra?.group ?? this.#routers.get(id)
   }

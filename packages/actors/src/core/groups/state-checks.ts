@@ -54,7 +54,7 @@ export class StateChecks {
 
   /**
    * Warns of fields that a state from another node or from older code lacks. They are not filled in, as a handler may
-   * have deleted them. The first actor of a behavior stands for all.
+   * have deleted them. Only the first actor of each behavior is checked.
    */
   compareFields(cell: Cell): void {
     const { behavior, protocol } = cell.loaded!

@@ -192,7 +192,7 @@ export class Backpressure {
       this.#backlogMarks.delete(actor)
       budget.markBacklogLevel(actor, NO_BACKLOG)
     }
-    // Publish all backlogs again, as another actor with the same hash slot may have cleared a mark.
+    // Publish all backlogs again, as an actor that hashes to the same shared-memory slot may have cleared that slot.
     for (const [actor, pressureNow] of this.#backlogMarks) budget.markBacklogLevel(actor, pressureNow())
     budget.publishBacklogMarkCount(this.#backlogMarks.size)
     if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size > 0)

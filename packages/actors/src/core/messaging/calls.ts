@@ -36,7 +36,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     this.#names = names as readonly Name[]
     this.#calls = { ...calls }
   }
-  /** Adds the calls of an optional part. */
+  /** Registers the thread-to-thread calls of an optional feature, such as clustering. */
   define(calls: Readonly<Record<string, SystemCall<Thread>>>): void {
     Object.assign(this.#calls, calls)
   }

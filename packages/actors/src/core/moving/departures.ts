@@ -93,8 +93,8 @@ export class Departures {
   }
 
   /**
-   * Moves an actor at a user's request, and pins it against balancing unless `pinned` was set. Rejects like `request`.
-   * If `mayBeShard`, a key takes the request for that of its shard, which asks again. It follows once its work has ended.
+   * Moves an actor at a user's request, and exempts it from balancing unless `pinned` was set. Rejects like `request`.
+   * With `mayBeShard`, a sharded key assumes that its shard is moving and will retry, so it moves once its work ends.
    */
   async move({ id }: Address, cell: Cell | undefined, to: number, until: number, mayBeShard = true): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })

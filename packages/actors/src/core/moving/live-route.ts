@@ -29,8 +29,8 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   /** All messages that the route holds back while its actor moves. `held` has the oldest of them. */
   readonly frames: FrameQueue
   /**
-   * The headers of other threads' asks without a deadline that went to `via`, and may not have arrived. If that thread is
-   * lost, only this one knows that they have passed through it.
+   * The headers of asks without a deadline that were forwarded to the next hop for other threads, and may not have
+   * arrived. If that hop is lost, only this thread knows that these asks must fail.
    */
   forwardedAsks: Int32Array[] = []
   /** The fence that was unanswered at the last sweep, and the number of sweeps since the first that found it. */

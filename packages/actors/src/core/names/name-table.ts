@@ -55,7 +55,7 @@ export class NameTable {
     void calls.hasEnded(holder).then(hasEnded => {
       if (this.rivals.get(key) !== rival) return
       if (hasEnded) return this.release(rival.name, holder)
-      // The probe of the name's holder makes the second actor claim the name again.
+      // The name's holder is alive, so the second actor loses. Notifying it makes it claim the name again.
       rival.hasLost = true
       calls.named(rival.address, rival.name)
     })

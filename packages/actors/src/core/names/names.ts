@@ -21,7 +21,7 @@ export interface LocalName {
   /** False until the name registry has confirmed the actor's first registration of the name. */
   isGranted: boolean
   firstClaim?: Promise<void>
-  /** When the actor came from another node, or was last found here. */
+  /** The time at which the named actor arrived from another node, or was last confirmed to be in this process. */
   readonly since?: number
   /** True while the actor's move to this process may still be undone. */
   readonly isArriving?: true
@@ -76,7 +76,7 @@ export class Names {
     if (typeof behavior?.name !== 'string') throw new InvalidCall(notABehavior('lookup', behavior))
     return this.findFor(nameKey(behavior.name, name))
   }
-  /** The main thread also answers after the system has closed: all names are free then. */
+  /** Looks up a named actor at the main thread, which answers even after a close: all names are free then. */
   async findFor(key: string): Promise<Address | undefined> {
     if (this.isMain) return this.#table.find(key)
     return ((await this.#core.calls.ask(0, 'find', [key])) as ActorRef | undefined)?.address
@@ -88,7 +88,7 @@ export class Names {
   protected async register({ name, address }: LocalName, isNew: boolean): Promise<void> {
     this.#table.claim(name, address, isNew, 0)
   }
-  /** False once the actor has ended or left, or a later report about it has come. */
+  /** False if this record of a name is stale: its actor has ended or left the process, or a newer one replaced it. */
   protected isCurrent(local: LocalName): boolean {
     return this.local.get(local.address.id) === local
   }

@@ -59,7 +59,7 @@ export class RemoteChannelAccess implements ChannelAccess<Wait> {
   close(mayBeClosed: boolean): void {
     const proxy = this.#chan.proxy!
     const lostWith = proxy.closed ? -1 : proxy.entry.lostWith
-    // The owning node has left, which has ended the channel and its waiters, so only the proxy is left to close.
+    // The owning node has left, which ended the channel and its waiters. Only this thread's stand-in is left to close.
     if (lostWith >= 0 && mayHaveLeft(proxy.core, lostWith)) return proxy.close()
     this.#chan.checkOpen('close')
     proxy.close(mayBeClosed)

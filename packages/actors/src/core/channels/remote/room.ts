@@ -17,8 +17,8 @@ import type { ChannelPeer } from './peers.ts'
 import { MAX_ROOM, wrappedTries } from './send-slots.ts'
 
 /**
- * Prepares a channel for use by other threads. Only one whose full buffer blocks senders needs a Room and a
- * RingControl.
+ * Prepares a channel for use by other threads. Only one whose full buffer blocks senders needs its free slots tracked
+ * (Room) and its buffer moved to shared memory (RingControl).
  */
 export function equip(home: Home, known?: number): void {
   if (home.core.platform.ringMemory !== undefined) home.preview = new Preview(home)

@@ -30,7 +30,7 @@ import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './s
  * woken for a share of the buffer or when its partner pauses, and otherwise by its own timer after this long.
  */
 const NAP_MS = 2
-/** A nap lasts this long while all other cores are busy, because each wake-up then takes a core from a thread at work. */
+/** How long a waiting sender or receiver sleeps while all other cores are busy, as each wake-up then displaces work. */
 const CROWDED_NAP_MS = 8
 /** That share, by side. Senders are woken earlier, so that they refill the buffer before its receivers run out. */
 const SHARE_TO_WAKE = [0.75, 0.5] as const
@@ -38,7 +38,7 @@ const MIN_CAPACITY_FOR_NAPS = 16
 const MAX_UNCHECKED_OPERATIONS = 32
 /** After a poll for an answer has failed, the next ones are skipped. Their number doubles with each failure, up to this. */
 const MAX_SKIPPED_POLLS = 1024
-/** A waiter whose slow thread has made it miss its turn for this long in total is handed to the channel's owner. */
+/** A blocked send or receive that others overtake for this long in total is queued on the channel's owning thread. */
 const MAX_WAITER_STARVATION_MS = 50
 /** The delay before a select that another channel has claimed is tried again. */
 const CLAIM_RETRY_MS = 1
@@ -127,7 +127,7 @@ export class Port implements ChannelAccess<Wait> {
     this.#afterPush(outcome)
     return unsent
   }
-  /** Sends a value if the ring has room. A `trySend` may overtake senders that are already waiting. */
+  /** Sends a value if the shared-memory buffer has room. A `trySend` may overtake senders that are already waiting. */
   offer(value: unknown, call: SendMethodName, owner: Cell | undefined): boolean {
     const core = this.#core
     const reserved = this.#reserved(this.#senders, call === 'trySend')
@@ -268,8 +268,7 @@ export class Port implements ChannelAccess<Wait> {
     return this.#reservedForEarlierWaiters(side, undefined)
   }
   /**
-   * Counts the ring's slots reserved for earlier waiters. Unresponsive threads never get all, or they would block
-   * others.
+   * Counts the buffer slots kept for earlier waiters. Unresponsive threads never get all, or they would block others.
    */
   #reservedForEarlierWaiters(side: Side, arrival: number | undefined): number {
     const reserved = this.#seats.countReservedForOlderWaiters(side, arrival, this.#core.platform.now())
@@ -300,7 +299,7 @@ export class Port implements ChannelAccess<Wait> {
 
   // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Queues a send or receive that must wait. If earlier ones have gone to the channel's owner, it follows them too. */
+  /** Queues a blocked send or receive. If earlier ones wait on the channel's owning thread, it goes there too. */
   enter(wait: Wait): void {
     const queue = wait.sends ? this.#senders : this.#receivers
     if (!queue.hasTried) this.#noteTry(queue)

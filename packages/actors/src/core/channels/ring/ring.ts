@@ -30,7 +30,7 @@ import { type Arena, log2 } from './arena.ts'
 /** 'closed' and 'sealed' are final. A sealed ring takes no more values, because its channel goes back to its home. */
 export type RingOutcome = 'ok' | 'blocked' | 'closed' | 'sealed'
 
-// The words of a segment's header. Receivers write to its first cache line, and senders to its second.
+// Word offsets in a ring buffer segment's header. Receivers write to its first cache line, and senders to its second.
 const HEAD = 0
 const TAIL = 16
 const IS_EMPTIED = 17
@@ -47,7 +47,7 @@ const CLOSED = 1
 const SEALED = 2
 const GROWN = 4
 const SEGMENT_END_FLAGS = CLOSED | SEALED | GROWN
-/** Each new segment of a growing ring has this many times the slots of the previous one. */
+/** When a channel's ring buffer grows, its new segment has this many times the slots of the previous one. */
 const SEGMENT_GROWTH_FACTOR = 4
 
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */

@@ -18,7 +18,7 @@ import { Seats } from './seats.ts'
 
 /** Between the sweeps of a thread's housekeeping, one runs whenever the holds to be swept have doubled from this many. */
 const MIN_HOLDS_PER_SWEEP = 64
-/** A grown ring is replaced by a small one only after it has been idle for this long. */
+/** A channel's shared-memory buffer that has grown is replaced by a small one only after being idle for this long. */
 const SHRINK_AFTER_MS = 10_000
 
 /** The value of REQUEUED: the ticket of each wait that has queued at the home again, and its number of arrival. */
@@ -51,9 +51,7 @@ export class RingHold {
   isRetired = false
   /** True while the thread may have something to free. */
   needsSweep = false
-  /**
-   * Replaces a grown ring by a small one. Set only on the thread that owns the channel, and only if the ring can grow.
-   */
+  /** Replaces a grown shared-memory buffer by a small one. Set only on the channel's owning thread, if it can grow. */
   shrink: (() => void) | undefined = undefined
   /** The number of values that had been received when `tidy` last saw it change, and the time of that. */
   lastUse: { readonly received: number; readonly at: number } | undefined = undefined

@@ -14,7 +14,7 @@ export const SENDERS = 1
 
 /** A waiter that has waited this long is senior: no operation that came later goes ahead of it. */
 export const SENIOR_AFTER_MS = 2
-/** A thread that has not answered its wake-up after this long is overdue, and others no longer wait for it. */
+/** A thread that was woken to send or receive, and has not reacted after this long, may be overtaken by others. */
 export const OVERDUE_AFTER_MS = 2
 /** How far ahead another thread's clock reading may be. A timestamp further in the future has wrapped around. */
 const MAX_CLOCK_LEAD_MS = 50
@@ -31,7 +31,7 @@ const HOME = 7
 /** The seat that has last received or begun to wait, and how often that has changed since the home last moved. */
 const LAST_RECEIVER = 8
 const RECEIVER_CHANGES = 9
-/** The offset of two words that identify the select whose value is in this preview ring. The first is its index + 1. */
+/** The offset of two words that identify the waiting `select` whose value is on offer: its index + 1 comes first. */
 const SELECT_CLAIM_OFFSET = 10
 const HEADER_WORDS = 16
 
@@ -248,8 +248,8 @@ export class Seats {
     return count
   }
   /**
-   * How many values or slots must be left to the senior waiters of other threads that came before `arrival`, by default before
-   * now. That is all of them, until their threads are overdue. Each of those then keeps one slot, but no value.
+   * How many values or slots to leave to other threads' long-waiting operations from before `arrival` (default: now).
+   * All, until those threads fail to react to a wake-up. Each such thread then keeps one slot, but no value.
    */
   countReservedForOlderWaiters(side: Side, arrival: number | undefined, now: number): number {
     const words = this.#words
