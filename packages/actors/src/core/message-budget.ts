@@ -17,9 +17,9 @@ const MAX_UNPUBLISHED_USAGE = { bytes: 256 * 1024, share: 1 / 512 }
 const KIB = 1024
 const PER_MILLE = 1000
 const MAX_THREAD_IDS = 4096
-const BACKLOG_MARK_SLOTS = 4096
+const BACKLOG_LEVEL_TABLE_SLOTS = 4096
 /** The bits of a shared backlog entry that tell apart the actors hashed to its slot. They are 0 if several use it. */
-const MARK_ACTOR_TAG_MASK = ~0xffff
+const BACKLOG_ENTRY_ACTOR_MASK = ~0xffff
 /** Stored in place of a thread's used KiB once the thread has ended, so that it can publish nothing more. */
 const THREAD_ENDED_SENTINEL = -1
 
@@ -32,7 +32,7 @@ const THREAD_COUNT_INDEX = 1
 const LIMIT_KIB_INDEX = 2
 const THREAD_USAGE_OFFSET = 3
 const [USED_KIB, HEAP_PER_MILLE, MARK_COUNT, THREAD_WORDS] = [0, 1, 2, 3]
-const BACKLOG_MARKS_OFFSET = THREAD_USAGE_OFFSET + MAX_THREAD_IDS * THREAD_WORDS
+const BACKLOG_LEVEL_TABLE_OFFSET = THREAD_USAGE_OFFSET + MAX_THREAD_IDS * THREAD_WORDS
 
 export class MessageBudget {
   /** The budget's shared memory. A sender reads its nearly-full flag, and does further checks only if that is set. */
@@ -55,7 +55,7 @@ export class MessageBudget {
     this.#thread = thread
   }
   static createMemory(): SharedArrayBuffer {
-    return new SharedArrayBuffer(4 * (BACKLOG_MARKS_OFFSET + BACKLOG_MARK_SLOTS))
+    return new SharedArrayBuffer(4 * (BACKLOG_LEVEL_TABLE_OFFSET + BACKLOG_LEVEL_TABLE_SLOTS))
   }
 
   /** Sets the process's memory limit for waiting messages, and the size of this thread's heap. */
@@ -117,20 +117,22 @@ export class MessageBudget {
 
   /** Publishes the backpressure level of a local actor, or of a key it routes, to all threads. `id` is their hash. */
   markBacklogLevel(id: number, pressure: number): void {
-    const at = backlogMarkIndexOf(id)
+    const at = backlogTableIndexOf(id)
     const mark = Atomics.load(this.words, at)
-    const tag = mark === 0 || ((mark ^ id) & MARK_ACTOR_TAG_MASK) === 0 ? id & MARK_ACTOR_TAG_MASK : 0
+    const tag = mark === 0 || ((mark ^ id) & BACKLOG_ENTRY_ACTOR_MASK) === 0 ? id & BACKLOG_ENTRY_ACTOR_MASK : 0
     if (pressure !== NO_BACKLOG) Atomics.store(this.words, at, tag | (pressure * MAX_THREAD_IDS + this.#thread))
-    else if ((mark & ~MARK_ACTOR_TAG_MASK) % MAX_THREAD_IDS === this.#thread)
+    else if ((mark & ~BACKLOG_ENTRY_ACTOR_MASK) % MAX_THREAD_IDS === this.#thread)
       Atomics.compareExchange(this.words, at, mark, 0)
   }
-  publishBacklogMarkCount(count: number): void {
+  publishBackloggedActorCount(count: number): void {
     Atomics.store(this.words, THREAD_USAGE_OFFSET + this.#thread * THREAD_WORDS + MARK_COUNT, count)
   }
   backlogLevelOf(id: number): number {
-    const word = Atomics.load(this.words, backlogMarkIndexOf(id))
+    const word = Atomics.load(this.words, backlogTableIndexOf(id))
     const mark =
-      (word & MARK_ACTOR_TAG_MASK) === 0 || ((word ^ id) & MARK_ACTOR_TAG_MASK) === 0 ? word & ~MARK_ACTOR_TAG_MASK : 0
+      (word & BACKLOG_ENTRY_ACTOR_MASK) === 0 || ((word ^ id) & BACKLOG_ENTRY_ACTOR_MASK) === 0
+        ? word & ~BACKLOG_ENTRY_ACTOR_MASK
+        : 0
     const hasEnded =
       Atomics.load(this.words, THREAD_USAGE_OFFSET + (mark % MAX_THREAD_IDS) * THREAD_WORDS + USED_KIB) ===
       THREAD_ENDED_SENTINEL
@@ -147,4 +149,4 @@ export class MessageBudget {
   }
 }
 
-const backlogMarkIndexOf = (id: number): number => BACKLOG_MARKS_OFFSET + (id & (BACKLOG_MARK_SLOTS - 1))
+const backlogTableIndexOf = (id: number): number => BACKLOG_LEVEL_TABLE_OFFSET + (id & (BACKLOG_LEVEL_TABLE_SLOTS - 1))

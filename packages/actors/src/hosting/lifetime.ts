@@ -4,7 +4,7 @@
 // Invariant: only core/supervision/idle.ts defines what counts as work.
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import type { StateShape } from '../core/actors/state-shape.ts'
+import type { StateGettersAndPrototypes } from '../core/actors/state-shape.ts'
 import { shapeOfState } from '../core/turns/state-copy.ts'
 import type { Context } from '../core/context/context.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
@@ -37,7 +37,7 @@ export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
 }
 
 /** Records whether another node serves a key. If so, the key's local actor can be passivated although it has timers. */
-export function setServedElsewhere(ctx: Sends, ref: AnyRef, isElsewhere: boolean): void {
+export function setKeyServedByOtherNode(ctx: Sends, ref: AnyRef, isElsewhere: boolean): void {
   const { core } = receiver(ctx)
   const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
   if (cell === undefined) return
@@ -87,7 +87,7 @@ export function stopAsIdle(ctx: Sends): void {
 /**
  * Returns the getters and prototypes that copying the caller's state would lose. Send both together, for `restoreStateShape`.
  */
-export function shapeOfCallerState(ctx: Sends): StateShape | undefined {
+export function shapeOfCallerState(ctx: Sends): StateGettersAndPrototypes | undefined {
   return shapeOfState(receiver(ctx).cell!)
 }
 

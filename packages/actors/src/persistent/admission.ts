@@ -40,7 +40,7 @@ export class Admission {
   /** True while a handler waits for all turns to be stored. No other turn starts meanwhile, or it would starve. */
   #isDraining = false
   #gated: GatedKey | undefined = undefined
-  #readCheck: ReadonlyOwnershipCheck | undefined = undefined
+  #readonlyOwnershipCheck: ReadonlyOwnershipCheck | undefined = undefined
 
   constructor(activation: Activation) {
     this.#activation = activation
@@ -94,7 +94,7 @@ export class Admission {
     this.covered = Math.min(this.covered - 1, cell.mailbox?.count ?? 0)
     this.yielding = Math.min(this.yielding - 1, cell.mailbox?.count ?? 0)
     if (this.#gated !== undefined) this.#gated.passes = Math.min(this.#gated.passes - 1, cell.mailbox?.count ?? 0)
-    const check = this.#readCheck
+    const check = this.#readonlyOwnershipCheck
     if (check !== undefined) check.covered = Math.min(check.covered - 1, cell.mailbox?.count ?? 0)
     inbox.overtakes--
   }
@@ -103,7 +103,7 @@ export class Admission {
     const { cell, commits, thread, visit } = this.#activation
     if (thread.sharing.hasView || queue !== cell.mailbox || !commits.isStored || visit !== undefined) return false
     if (!cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]?.readonly) return false
-    return (this.#readCheck ??= new ReadonlyOwnershipCheck(this.#activation)).tryPermitRead()
+    return (this.#readonlyOwnershipCheck ??= new ReadonlyOwnershipCheck(this.#activation)).tryPermitRead()
   }
 
   /** The record of a failed message does not hold up the next stored one, or each would cost a round trip. */

@@ -34,7 +34,7 @@ const MAX_PLAIN_VALUES = 200_000
 /** What `JSON.stringify` writes for a NUL and for half a surrogate pair. */
 const ESCAPED_NON_TEXT = /\\u(?:0000|d[89a-f])/
 /** Short text that JSON need not escape. This test takes a fraction of the time of `JSON.stringify`. */
-const SIMPLE_TEXT = /^[\w $.:@/-]{0,64}$/
+const TEXT_NEEDING_NO_JSON_ESCAPE = /^[\w $.:@/-]{0,64}$/
 
 /** Lets values hold refs to persistent actors and their groups. */
 export interface RefHooks {
@@ -308,7 +308,7 @@ class Encoder {
 }
 
 function stringText(text: string): string {
-  if (SIMPLE_TEXT.test(text)) return `"${text}"`
+  if (TEXT_NEEDING_NO_JSON_ESCAPE.test(text)) return `"${text}"`
   return isText(text) ? JSON.stringify(text) : `{"$text":${JSON.stringify(JSON.stringify(text))}}`
 }
 

@@ -12,7 +12,7 @@ const THREADS = 4
 /** No thread waits for another, so each ends after a bounded number of accesses, wherever the others have stopped. */
 const MAX_ACCESSES = 3_000
 /** The flag in a cell that ends its segment, and the place of the next segment's address in a header. */
-const GROWN = 4
+const HAS_NEXT_SEGMENT = 4
 const NEXT_BYTE = 80
 
 type Operation = 'push' | 'pop' | 'close' | 'seal' | 'empty'
@@ -42,7 +42,7 @@ function search(seed: number, isRelaxed?: (method: string, offset: number) => bo
   const lengths: number[][] = Array.from({ length: THREADS }, () => [])
   const onChange: MemoryOptions['onChange'] = (thread, byte, word) => {
     const flags = typeof word === 'bigint' ? new Int32Array(BigInt64Array.of(word).buffer)[1]! & 7 : 0
-    if (flags === GROWN) return
+    if (flags === HAS_NEXT_SEGMENT) return
     if (segments.has(byte - NEXT_BYTE)) segments.add(Number(word))
     else if (segments.has(byte) && (Number(word) & 1) === 1) isFrozen = true
     else if (segments.has(byte)) {

@@ -166,7 +166,7 @@ export class Router {
     const hosts = this.#hostsSupportingHandover()
     if (hosts.size === 0) return
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#preferredOwnerOf(shard))
-    for (const [heir, key, followers] of this.#actors.followersToShare(heirOf, shard =>
+    for (const [heir, key, followers] of this.#actors.subscribersToShareWithReplica(heirOf, shard =>
       this.#exclusivelyServedShards.has(shard),
     ))
       heir.tell.run(MAX_HOPS, key, SHARE_FOLLOWERS_METHOD, followers)

@@ -11,10 +11,10 @@ import { SHARD_LOSS_STORAGE_KEY, type ShardKeys } from './saved-keys.ts'
 import { shardCoordinator } from './shard-coordinator.ts'
 
 /** The part of a shard's state that tracks the event `shardLost`. It is sent between nodes: field names are fixed. */
-export interface ShardLossState extends ShardKeys {
+export interface LostShardReportState extends ShardKeys {
   lossTimer?: Timer
 }
-type ShardLossContext = Context<ShardLossState, 'sweep'>
+type LostShardReportContext = Context<LostShardReportState, 'sweep'>
 
 /** The argument of a new shard's `sweep` handler that tells it that it replaces a lost shard. */
 export const REPLACES_LOST_SHARD_REQUEST = 'replaces'
@@ -31,19 +31,19 @@ export function shardOf(key: string, shards: number): number {
 }
 
 /** Records that keys of this shard were lost in a crash, unless they are persistent or replicated and lose nothing. */
-export function recordShardLoss(ctx: ShardLossContext, inner: AnyBehavior): void {
+export function recordShardLoss(ctx: LostShardReportContext, inner: AnyBehavior): void {
   if (isHosted(inner) || persistentName(inner) !== undefined) return
   ctx.state.loss = 'unreported'
   ctx.state.save?.(SHARD_LOSS_STORAGE_KEY)
   scheduleLossReport(ctx)
 }
-export function scheduleLossReport(ctx: ShardLossContext, delayMs = LOSS_REPORT_DELAY_MS): void {
+export function scheduleLossReport(ctx: LostShardReportContext, delayMs = LOSS_REPORT_DELAY_MS): void {
   if (ctx.state.loss !== 'unreported' || delayMs > MAX_LOSS_REPORT_DELAY_MS) return
   ctx.cancel(ctx.state.lossTimer)
   ctx.state.lossTimer = ctx.after(delayMs, 'sweep', REPORT_LOSS_REQUEST, delayMs)
 }
 export async function reportShardLoss(
-  ctx: ShardLossContext,
+  ctx: LostShardReportContext,
   { group, shards }: GroupSettings,
   delayMs: number,
 ): Promise<void> {

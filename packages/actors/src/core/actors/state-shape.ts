@@ -14,7 +14,7 @@ import { StateCopyAnalysis } from './state-survey.ts'
 import { ValueHasher } from './value-hash.ts'
 
 /** The features of an actor's state that copying it as a message would lose. Sent and stored: the names are fixed. */
-export interface StateShape {
+export interface StateGettersAndPrototypes {
   /** The objects in the actor's state that have a null prototype. */
   readonly bare?: readonly object[]
   readonly getters?: readonly FieldPath[]
@@ -29,7 +29,7 @@ export function findStateShape(
   behavior: BehaviorValue,
   state: unknown,
   newState: InitialStateFactory,
-): StateShape | undefined {
+): StateGettersAndPrototypes | undefined {
   const survey = new StateCopyAnalysis(behavior, state)
   const { bare, getters, refs } = survey
   const refOptions: [ActorRef, AskLimits][] = []
@@ -54,7 +54,7 @@ export function getterPathsOf(survey: StateCopyAnalysis, fresh: unknown): FieldP
     const getter = getterAt(fresh, path)
     if (getter === undefined) throw refusal('a getter or setter that state() does not define')
     if (!doesGetterReadThis(holder, name)) throw refusal("a getter that does not read the state through 'this'")
-    if (!doGettersAgree(holder, name, getter))
+    if (!doGettersReturnEqualValues(holder, name, getter))
       throw refusal("a getter that reads a variable of state() instead of 'this'")
     return path
   })
@@ -67,7 +67,7 @@ function doesGetterReadThis(holder: object, name: string): boolean {
   return isRead
 }
 /** True if the getter of `holder` and the `fresh` one from an initial state return equal values for `holder`. */
-function doGettersAgree(holder: object, name: string, fresh: PropertyDescriptor): boolean {
+function doGettersReturnEqualValues(holder: object, name: string, fresh: PropertyDescriptor): boolean {
   const hashOf = (value: unknown): number => new ValueHasher(undefined).hash(value)
   const own = hashOf(Reflect.get(holder, name))
   return own === hashOf(fresh.get!.call(holder)) || own !== hashOf(Reflect.get(holder, name))
@@ -81,7 +81,7 @@ export function getterAt(state: unknown, path: FieldPath): PropertyDescriptor | 
 
 /** Builds a state from its serialized copy, then restores the getters, null prototypes and ref options in `shape`. */
 export function restoreStateShape(
-  shape: StateShape | undefined,
+  shape: StateGettersAndPrototypes | undefined,
   build: () => unknown,
   newState: InitialStateFactory,
 ): unknown {
@@ -101,14 +101,14 @@ export function restoreStateShape(
 /** A state with its getters and prototypes listed, for a move or a checkpoint. A state without any is not wrapped. */
 export class ShapedState {
   readonly plain: unknown
-  readonly shape: StateShape
+  readonly shape: StateGettersAndPrototypes
 
-  constructor(plain: unknown, shape: StateShape) {
+  constructor(plain: unknown, shape: StateGettersAndPrototypes) {
     this.plain = plain
     this.shape = shape
   }
 }
-ownCodec('troupe shaped state', (plain: unknown, shape: StateShape) => new ShapedState(plain, shape))(
+ownCodec('troupe shaped state', (plain: unknown, shape: StateGettersAndPrototypes) => new ShapedState(plain, shape))(
   ShapedState,
   ({ plain, shape }) => [plain, shape],
 )

@@ -119,29 +119,29 @@ function recordChannelRole({ goroutineSenders }: Chan, owner: Cell, role: 'sende
 // ── how the owning thread finds the remaining senders ──────────────────────────────────────────────────────────
 
 /** A thread's report of a channel's senders. The lists hold goroutine ids. `hasOther`: unlisted code has sent. */
-type SenderReport = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
-const ASSUMED_SENDER_REPORT: SenderReport = [true, [], [], false]
+type ChannelSendersReport = readonly [hasSender: boolean, elsewhere: string[], readers: string[], hasOther: boolean]
+const REPORT_ASSUMING_LIVE_SENDER: ChannelSendersReport = [true, [], [], false]
 
-export const senderReportForKey = ({ entries }: Channels, key: ChannelKey): SenderReport =>
+export const senderReportForKey = ({ entries }: Channels, key: ChannelKey): ChannelSendersReport =>
   senderReportOf(entries.get(key)?.known)
 
-function senderReportOf(chan: Chan | undefined): SenderReport {
+function senderReportOf(chan: Chan | undefined): ChannelSendersReport {
   // A goroutine's mailbox may always have a sender, as each copy of its task can send to it.
-  if (chan?.isMailbox === true) return ASSUMED_SENDER_REPORT
+  if (chan?.isMailbox === true) return REPORT_ASSUMING_LIVE_SENDER
   const [elsewhere, readers]: [string[], string[]] = [[], []]
   for (const { role, kind, id } of chan?.goroutineSenders?.values() ?? []) {
-    if (role === 'sender' || (role === 'undecided' && kind === 'here')) return ASSUMED_SENDER_REPORT
+    if (role === 'sender' || (role === 'undecided' && kind === 'here')) return REPORT_ASSUMING_LIVE_SENDER
     if (kind !== 'supervised') (kind === 'here' ? readers : elsewhere).push(id())
   }
   return [false, elsewhere, readers, chan?.hasOtherSender === true]
 }
-async function askForSenders({ core, chan }: Home, thread: number): Promise<SenderReport> {
+async function askForSenders({ core, chan }: Home, thread: number): Promise<ChannelSendersReport> {
   if (thread === core.platform.thread) return senderReportOf(chan)
-  if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return ASSUMED_SENDER_REPORT
+  if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return REPORT_ASSUMING_LIVE_SENDER
   // If the asked thread is lost, assume that it has a sender. The channel's owner then asks the other threads again.
   return (await core.calls
     .ask(thread, 'channelSenders', keyToWire(chan.key!))
-    .catch(() => ASSUMED_SENDER_REPORT)) as SenderReport
+    .catch(() => REPORT_ASSUMING_LIVE_SENDER)) as ChannelSendersReport
 }
 
 /** The channels for which other threads are being asked if a sender is left, with whether the answers are stale. */
@@ -154,7 +154,7 @@ export async function failChannelIfNoSenderLeft(home: Home): Promise<void> {
   const { chan, core } = home
   const isOpen = (): boolean => chan.home === home && (chan.stream!.status.senderFailure?.phase ?? 'final') !== 'final'
   const check = { isStale: true }
-  let answers: SenderReport[] = []
+  let answers: ChannelSendersReport[] = []
   runningSenderChecks.set(home, check)
   while (check.isStale && isOpen()) {
     check.isStale = false

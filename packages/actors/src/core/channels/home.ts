@@ -18,7 +18,7 @@ import { discard, type HeldValue, isDetached, takeOffered, withEndsDecoded } fro
 import { type Loan, stopPrefetches } from './remote/loans.ts'
 import type { ChannelPeers } from './remote/peers.ts'
 import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, RECEIVES, SENDS } from './way.ts'
-import type { Preview } from './preview.ts'
+import type { ChannelValuePreview } from './preview.ts'
 import type { Room } from './remote/room.ts'
 import type { RingControl } from './ring-control.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
@@ -55,11 +55,11 @@ export class Home {
   /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
   /** Until `received` reaches this count, the buffered values include some already copied to shared memory. */
-  copiedUntil = 0
+  copiedBacklogEnd = 0
   /** True if the buffered values were copied to shared memory a second time, for a thread that polls the channel. */
-  isCopiedTwice = false
+  isBacklogCopiedTwice = false
   /** A copy of the next values in shared memory, so that `tryReceive` on other threads of the process can take them. */
-  preview: Preview | undefined = undefined
+  preview: ChannelValuePreview | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
   received = 0

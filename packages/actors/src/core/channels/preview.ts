@@ -16,7 +16,7 @@ import { valueUnreachableError } from './errors.ts'
 import type { Home } from './home.ts'
 import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { Gauge } from './ring/gauge.ts'
-import type { RingHold, RingKeyAndCapacity } from './ring/rings.ts'
+import type { RingHold, RingBufferKeyAndCapacity } from './ring/rings.ts'
 import { type HeldValue, isDetached, packable } from './value.ts'
 import type { Waiter } from './waiter.ts'
 import { NOTHING } from './way.ts'
@@ -32,7 +32,7 @@ const MAX_PREVIEW_BYTES = 4 * 2 ** 20
 const PREVIEW_COPY_RATE_PER_MS = { values: 64, bytes: 2 ** 18 }
 
 /** Returns the key under which a channel's preview (its next values in shared memory) is listed. No channel has it. */
-const previewRingNameOf = (key: ChannelKey): RingKeyAndCapacity => ({
+const previewRingNameOf = (key: ChannelKey): RingBufferKeyAndCapacity => ({
   key: keyOf(birthOf(key) + 2 ** 16, serialOf(key)),
   capacity: MAX_VALUES_TO_MOVE,
 })
@@ -50,7 +50,7 @@ interface PublishedPreview {
 
 const hasLostValuesToTries = ({ hold, values }: PublishedPreview): boolean => hold.ring.count < values.length
 
-export class Preview {
+export class ChannelValuePreview {
   readonly #home: Home
   readonly #timer = new Alarm(() => this.#publish())
   #nextPreviewAt = 0
@@ -98,7 +98,7 @@ export class Preview {
   /** Copies the next values to shared memory after this operation, before a channel end being sent can be polled. */
   publishSoon(): void {
     const { platform, channels } = this.#home.core
-    if (platform.now() >= this.#nextPreviewAt) channels.entries.deferRingCopy(() => this.#publish())
+    if (platform.now() >= this.#nextPreviewAt) channels.entries.deferCopyToRingBuffer(() => this.#publish())
   }
   #publish(): void {
     const { chan, core, buffer, senders, peers, preview, pauses } = this.#home

@@ -17,7 +17,7 @@ import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { encoded } from './packed-value.ts'
 import { Carrier, retain } from './value.ts'
 import type { Wait, WaitQueue } from './waiter.ts'
-import { chooseBufferLocation, type HeapBufferReason, MAX_VALUES_TO_COPY_FROM_RING } from './way-choice.ts'
+import { chooseBufferLocation, type HeapBufferReason, MAX_COPIED_FROM_RING_BUFFER } from './way-choice.ts'
 import { Port } from './ring/port.ts'
 import type { Requeued, RingHold, RingLocation, Rings } from './ring/rings.ts'
 import { RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
@@ -44,7 +44,7 @@ export class RingControl {
   /** How many values must leave the buffer before the rest fit into a ring. */
   #misfits = 0
   /** How many values must still be received before the channel's buffer is copied to shared memory again. */
-  #receivesBeforeNextRing: number
+  #receivesBeforeNextRingBuffer: number
   #localValuesToSeal = FIRST_LOCAL_VALUES
   /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
   #awaited: { readonly threads: Set<number>; readonly cancelTimer: () => void } | undefined = undefined
@@ -54,7 +54,7 @@ export class RingControl {
 
   constructor(home: Home) {
     this.#home = home
-    this.#receivesBeforeNextRing = Math.min(home.copiedUntil - home.received, home.buffer.count)
+    this.#receivesBeforeNextRingBuffer = Math.min(home.copiedBacklogEnd - home.received, home.buffer.count)
   }
   get #rings(): Rings {
     return this.#home.core.channels.ensureRings()
@@ -66,7 +66,7 @@ export class RingControl {
   start(): void {
     const { buffer, senders, receivers } = this.#home
     if (buffer.count === 0 && (senders.first ?? receivers.first) === undefined) this.tryOpen()
-    else this.#home.core.channels.entries.deferRingCopy(() => this.tryOpen())
+    else this.#home.core.channels.entries.deferCopyToRingBuffer(() => this.tryOpen())
   }
   /** Opens a ring soon, because another thread uses the channel. */
   request(): void {
@@ -82,12 +82,12 @@ export class RingControl {
   }
   onValueTaken(): void {
     if (this.#misfits > 0 && --this.#misfits === 0) this.retry()
-    if (this.#receivesBeforeNextRing > 0 && --this.#receivesBeforeNextRing === 0) this.retry()
+    if (this.#receivesBeforeNextRingBuffer > 0 && --this.#receivesBeforeNextRingBuffer === 0) this.retry()
   }
   /** Call this when the home moves away, or has no peers any more. */
   stop(): void {
     this.#home.ringControl = undefined
-    this.#home.copiedUntil = this.#home.received + this.#receivesBeforeNextRing
+    this.#home.copiedBacklogEnd = this.#home.received + this.#receivesBeforeNextRingBuffer
     this.#endWait()
     this.#closeIfPending()
     for (const timer of [this.#timer, this.#stayTimer]) if (timer !== undefined) this.#home.core.timers.clear(timer)
@@ -105,8 +105,8 @@ export class RingControl {
       'home',
       [
         this.#misfits > 0 && 'misfit',
-        this.#receivesBeforeNextRing > 0 &&
-          (home.isCopiedTwice || home.room!.gauge?.hasPollingPeer !== true) &&
+        this.#receivesBeforeNextRingBuffer > 0 &&
+          (home.isBacklogCopiedTwice || home.room!.gauge?.hasPollingPeer !== true) &&
           'copiedBacklog',
         peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
         (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
@@ -156,8 +156,8 @@ export class RingControl {
     }
     scratch.clear()
     // Count this copy of the buffer to shared memory towards the limit on copying, even if it ends up unused.
-    this.#home.isCopiedTwice = this.#receivesBeforeNextRing > 0
-    this.#receivesBeforeNextRing = index - MAX_VALUES_TO_COPY_FROM_RING
+    this.#home.isBacklogCopiedTwice = this.#receivesBeforeNextRingBuffer > 0
+    this.#receivesBeforeNextRingBuffer = index - MAX_COPIED_FROM_RING_BUFFER
     if (index < buffer.count) this.#misfits = index + 1
     else if (state === 'closed') ring.close()
     return this.#misfits === 0
@@ -240,7 +240,7 @@ export class RingControl {
     const scratch = this.#rings.remaining
     ring.empty(scratch, () => buffer.push(retain(scratch.borrow(core))))
     home.room!.takeBack(buffer.count)
-    this.#receivesBeforeNextRing = Math.min(this.#receivesBeforeNextRing - ring.received, buffer.count)
+    this.#receivesBeforeNextRingBuffer = Math.min(this.#receivesBeforeNextRingBuffer - ring.received, buffer.count)
     for (const waiter of receivers) home.receivers.add(waiter)
     for (const waiter of senders) home.senders.add(waiter)
     this.#dismissSeats(port.hold, receivers.length + senders.length > 0)
@@ -335,7 +335,7 @@ function sortByArrival(queue: WaitQueue): void {
   for (const waiter of [...early.toSorted((a, b) => (a.arrival! - b.arrival!) | 0), ...late]) queue.add(waiter)
 }
 
-export function leaveRingIfNeeded(chan: Chan, port: Port, reason: HeapBufferReason): void {
+export function leaveRingBufferIfNeeded(chan: Chan, port: Port, reason: HeapBufferReason): void {
   if (chooseBufferLocation('ring', [reason], port.ring.count) === 'home') leaveRing(chan, port)
 }
 /** Seals a channel's ring. The home takes its values back, and any other thread sends its waits to the home. */
@@ -351,5 +351,5 @@ function leaveRing(chan: Chan, port: Port): void {
   const waits = [...receivers, ...senders] as Wait[]
   for (const wait of waits) chan.reenter(wait)
   const arrivals: Requeued = waits.flatMap(({ ticket, arrival }) => (arrival === undefined ? [] : [[ticket, arrival]]))
-  core.channels.rings!.reportRingLeft(proxy!.entry, ringId, core.platform.thread, arrivals)
+  core.channels.rings!.reportThreadLeftRingBuffer(proxy!.entry, ringId, core.platform.thread, arrivals)
 }

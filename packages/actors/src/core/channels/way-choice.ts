@@ -2,7 +2,7 @@
 // `Chan.requestHeapBuffer`, and ring-control.ts carries the decision out.
 
 /** A channel that buffers more values than this stays in shared memory unless it must leave, as leaving copies them. */
-export const MAX_VALUES_TO_COPY_FROM_RING = 1_024
+export const MAX_COPIED_FROM_RING_BUFFER = 1_024
 
 /**
  * The reasons to move a channel's buffer from shared memory to the heap. After an `event` it may move back at once; a
@@ -53,7 +53,7 @@ export function chooseBufferLocation(
     if (
       current === 'home'
         ? kind.endsWith('state')
-        : !kind.startsWith('optional') || backlog <= MAX_VALUES_TO_COPY_FROM_RING
+        : !kind.startsWith('optional') || backlog <= MAX_COPIED_FROM_RING_BUFFER
     )
       return 'home'
   }

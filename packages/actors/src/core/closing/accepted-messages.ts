@@ -48,7 +48,7 @@ export class ShutdownMessageDrain {
   }
 
   /** A token that changes with each frame or turn, to confirm that this thread stays idle. Undefined if it is busy. */
-  get idleToken(): string | undefined {
+  get idleActivitySnapshot(): string | undefined {
     const { directory, asks, inbound, closeStages } = this.#core
     if (closeStages.pendingHooks > 0 || [...asks].some(({ target }) => target.serial > 0)) return undefined
     let turns = 0

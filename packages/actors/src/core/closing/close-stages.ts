@@ -209,7 +209,7 @@ export class CloseStages {
   run(request: CloseRequest): unknown {
     switch (request.stage) {
       case 'idle':
-        return this.#idleTokenAfterFlush(request.threads)
+        return this.#idleSnapshotAfterFlush(request.threads)
       case 'messages':
         this.areTimersPaused = false
         return this.accepted[request.step]()
@@ -254,8 +254,8 @@ export class CloseStages {
     }
   }
 
-  async #idleTokenAfterFlush(threads: readonly number[]): Promise<string | undefined> {
-    const mark = this.accepted.idleToken
+  async #idleSnapshotAfterFlush(threads: readonly number[]): Promise<string | undefined> {
+    const mark = this.accepted.idleActivitySnapshot
     this.areTimersPaused = mark !== undefined
     if (mark !== undefined) await this.#flush(threads)
     return mark

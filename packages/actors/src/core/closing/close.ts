@@ -49,7 +49,7 @@ export interface Ending {
   /** True if supervised goroutines may finish their current jobs before any actor stops. */
   readonly finishesJobs: boolean
   /** True for a `close()` that no signal or leave caused. Scripts and tests end this way, so its waits are short. */
-  readonly isPlainClose: boolean
+  readonly isDirectCloseCall: boolean
   /** True if the system closes by itself, as the program is done. */
   readonly isIdleExit: boolean
   /** The other living threads of this process. */
@@ -184,7 +184,7 @@ export class Close {
     if (this.#isThreadIdle && (this.wasIdle = await this.#confirmAllThreadsIdle())) return
     const hasStalled = await this.#drainMessagesSentBeforeClose({ isLate, blockedMs })
     const servicesWithoutSignalUntil =
-      platform.now() + (this.#ending.isPlainClose ? SERVICE_WITHOUT_SIGNAL_WAIT_MS : Infinity)
+      platform.now() + (this.#ending.isDirectCloseCall ? SERVICE_WITHOUT_SIGNAL_WAIT_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, servicesWithoutSignalUntil }
     // A running tell gets as long to finish as a job goroutine, less the time reserved for follow-up messages.
     const tells = { isLate: () => platform.now() >= jobs.until - FOLLOW_UP_MESSAGES_WAIT_MS, blockedMs }
@@ -208,7 +208,7 @@ export class Close {
   /** True if this thread is idle. In a cluster it never is, as other nodes may send more messages. */
   get #isThreadIdle(): boolean {
     const { platform, closeStages } = this.#core
-    return platform.node === undefined && !this.hasHooks && closeStages.accepted.idleToken !== undefined
+    return platform.node === undefined && !this.hasHooks && closeStages.accepted.idleActivitySnapshot !== undefined
   }
   /**
    * Looks at all threads twice, with a flush in between. If all were idle and nothing has reached any of them, then

@@ -30,7 +30,7 @@ export interface ClusterDismissals {
   dismiss(kind: string, test: CallerPredicate): Promise<string[]>
 }
 
-interface Dismissal {
+interface CallerDismissal {
   readonly kind: string
   readonly test: CallerPredicate
   readonly at: number
@@ -40,7 +40,7 @@ interface Dismissal {
 }
 
 /** How long `api.dismiss` waits for the other nodes to confirm that they have dismissed their callers. */
-const CONFIRM_TIMEOUT_MS = 5_000
+const DISMISS_CONFIRM_TIMEOUT_MS = 5_000
 /** How long a dismissal is kept for new nodes, which may serve callers before this one learns that they have joined. */
 const DISMISSAL_RETENTION_MS = 30_000
 
@@ -49,7 +49,7 @@ const supportsDismissals = ({ release }: NodeInfo): boolean => supports(release,
 export class DismissalExchange implements ClusterDismissals {
   readonly gateways = new Set<DismissingGateway>()
   readonly #core: ClusterThread
-  readonly #recentDismissals = new Set<Dismissal>()
+  readonly #recentDismissals = new Set<CallerDismissal>()
   /** The ids of the nodes that are being told right now which of their HTTP callers must authenticate again. */
   readonly #nodesBeingSynced = new Set<string>()
 
@@ -67,7 +67,7 @@ export class DismissalExchange implements ClusterDismissals {
         cancel()
         done(core.nodes.others.filter(({ id }) => outcomes.get(id) !== true).map(({ id }) => nameOf(id)))
       }
-      const cancel = core.later(CONFIRM_TIMEOUT_MS, resolve)
+      const cancel = core.later(DISMISS_CONFIRM_TIMEOUT_MS, resolve)
       this.#recentDismissals.add({ kind, test, at: core.platform.now(), outcomes, resolve })
       // A node's protocol release is unknown until a connection to it exists, and sending any message opens one.
       for (const { id, release } of core.nodes.others)

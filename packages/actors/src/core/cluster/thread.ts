@@ -6,8 +6,8 @@ import type { ClosingThread } from '../closing/thread.ts'
 import type { FailoverThread } from '../failover/thread.ts'
 import type { LastHandoff } from './last-handoff.ts'
 import type { Left } from '../closing/unmoved-actors.ts'
-import type { NodeStages } from './leave.ts'
-import type { NameThread } from '../names/thread.ts'
+import type { NodeShutdownStages } from './leave.ts'
+import type { ThreadWithNameRegistry } from '../names/thread.ts'
 import type { ClusterNames } from './names.ts'
 import type { Nodes } from './nodes.ts'
 import type { Retirements } from './retire.ts'
@@ -15,7 +15,7 @@ import type { OrderBarriers } from './order-barriers.ts'
 import type { Stalls } from './stalls.ts'
 import type { Sites } from '../peers/sites.ts'
 
-type ClusterThreadBase = FailoverThread & ClosingThread & NameThread
+type ClusterThreadBase = FailoverThread & ClosingThread & ThreadWithNameRegistry
 
 /** The runtime of a thread in a cluster node, including the services that core/thread/cluster-part.ts adds. */
 export type ClusterThread = JoinableThread & ClusterServices & { readonly core: ClusterThread }
@@ -27,7 +27,7 @@ export interface ClusterServices {
   readonly retirements: Retirements
   readonly stalls: Stalls
   readonly barriers: OrderBarriers
-  readonly nodeStages: NodeStages
+  readonly nodeStages: NodeShutdownStages
 }
 
 /** What the cluster's services need from the rest of the core. Every thread has it. */

@@ -20,7 +20,7 @@ interface Server {
 }
 
 /** How long a server is remembered after its leases have ended, so that a late report does not revive it. */
-const TOMBSTONE_MS = 60_000
+const ENDED_SERVER_RETENTION_MS = 60_000
 
 export class LeaseServers {
   readonly #core: FailoverThread
@@ -50,7 +50,7 @@ export class LeaseServers {
     // Forget ended lock servers whose leases ran out long ago, oldest first. Running ones may stay for ever.
     for (const [id, known] of this.#servers) {
       if (!known.hasEnded) continue
-      if (now < known.reportedAt + known.ms + TOMBSTONE_MS) break
+      if (now < known.reportedAt + known.ms + ENDED_SERVER_RETENTION_MS) break
       this.#servers.delete(id)
     }
     if (this.#servers.get(server)?.hasEnded !== true) this.#servers.set(server, { name, ms, hasEnded, reportedAt: now })

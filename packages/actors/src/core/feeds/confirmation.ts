@@ -22,9 +22,9 @@ import { Feed, type FollowRequestWire } from './feed.ts'
 /**
  * The share of `askDeadline` for which a turn waits for a publisher to confirm. The rest is for the turn's own reply.
  */
-const CONFIRM_SHARE_OF_ASK_DEADLINE = 0.5
+const SUBSCRIBE_SHARE_OF_ASK_DEADLINE = 0.5
 /** The actor statuses in which a subscription can be confirmed on arrival. In others, it waits in the mailbox. */
-const STATUSES_WITH_OWN_FEED: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
+const STATUSES_SAFE_TO_SUBSCRIBE: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
 
 type FollowArguments = readonly [follower: ActorRef, token: number | string, request: FollowRequestWire]
 
@@ -44,7 +44,7 @@ export function requestSubscriptionConfirmation(
   [follower, token, request]: FollowArguments,
 ): Promise<SubscriptionConfirmation> {
   const { core, address } = cell
-  const deadline = core.limits.askDeadline * CONFIRM_SHARE_OF_ASK_DEADLINE
+  const deadline = core.limits.askDeadline * SUBSCRIBE_SHARE_OF_ASK_DEADLINE
   // The ask is made on no actor's behalf, so that no commit holds it back, and the turn's deadline does not apply.
   const asked = to.bound(undefined, { deadline }).askUnknown(FOLLOW, [follower, token, { ...request, isUrgent: true }])
   return asked.then(
@@ -78,7 +78,7 @@ export function holdTurnUntilSubscribed(cell: Cell, turn: Turn, confirmed: Promi
 
 /** Confirms a subscription as its request arrives at the publisher. Returns false if the request needs a turn. */
 export function tryConfirmSubscription(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
-  if (!STATUSES_WITH_OWN_FEED.includes(cell.status)) return false
+  if (!STATUSES_SAFE_TO_SUBSCRIBE.includes(cell.status)) return false
   const parcel = (head & PARCEL) === 0 ? undefined : (argument as Parcel)
   let args: FollowArguments
   try {

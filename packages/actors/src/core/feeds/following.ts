@@ -17,7 +17,7 @@ import type { FeedThread } from './thread.ts'
 /** The pause before `catchUp` asks an actor again that has withheld its echo. */
 const ECHO_RETRY_MS = 100
 /** How long a subscription buffers updates from a key's new replica while the old one, maybe lost, is silent. */
-const HANDOVER_TIMEOUT_MS = 5_000
+const PUBLISHER_SWITCH_TIMEOUT_MS = 5_000
 
 /** An update as delivered to the subscriber, without duplicate events. */
 export interface FeedUpdate {
@@ -71,7 +71,7 @@ export class Following {
   #receivedEcho = 0
   /** The buffered updates from the replicas that are taking over an available key, by generation. */
   readonly #bufferedUpdatesByGeneration = new Map<string, FeedUpdateWire[]>()
-  #cancelHandoverTimeout: (() => void) | undefined
+  #cancelPublisherSwitchTimeout: (() => void) | undefined
   /** Set once the publishing actor has sent its last update: whether all its events have arrived. */
   #publisherEndState: 'complete' | 'incomplete' | undefined
   /** The events received so far; undefined until the actor has answered. */
@@ -166,20 +166,23 @@ export class Following {
     )
       this.#bufferedUpdatesByGeneration.set(generation, [])
     if (this.#bufferedUpdatesByGeneration.get(generation)?.push(update) === undefined) this.#applyUpdateInOrder(update)
-    if (this.#bufferedUpdatesByGeneration.size === 0 || (isOtherCopy && this.#cancelHandoverTimeout !== undefined))
+    if (
+      this.#bufferedUpdatesByGeneration.size === 0 ||
+      (isOtherCopy && this.#cancelPublisherSwitchTimeout !== undefined)
+    )
       return
-    this.#cancelHandoverTimeout?.()
+    this.#cancelPublisherSwitchTimeout?.()
     // A replica may announce itself long before it has the data, so its first, empty update starts no timeout.
     const isWaiting = this.#bufferedUpdatesByGeneration
       .values()
       .some(updates => updates.length > 1 || updates[0]!.events.length > 0)
     const core = this.#self.address.core as FeedThread
-    this.#cancelHandoverTimeout = isWaiting
-      ? core.later(HANDOVER_TIMEOUT_MS, () => this.#abandonPublisher())
+    this.#cancelPublisherSwitchTimeout = isWaiting
+      ? core.later(PUBLISHER_SWITCH_TIMEOUT_MS, () => this.#abandonPublisher())
       : undefined
   }
   #abandonPublisher(): void {
-    this.#cancelHandoverTimeout = undefined
+    this.#cancelPublisherSwitchTimeout = undefined
     // Report the publisher's loss by a message to this actor, as errors of user callbacks are reported only in a turn.
     this.#self.tellUnknown(HEARD, [this.token, { at: `${this.history!.born}.-1`, events: [], lost: true }])
   }
@@ -202,8 +205,8 @@ export class Following {
     this.#publisherEndState = finalId === this.history!.id ? 'complete' : 'incomplete'
     const [generation, updates = []] = this.#bufferedUpdatesByGeneration.entries().next().value ?? []
     this.#bufferedUpdatesByGeneration.delete(generation!)
-    this.#cancelHandoverTimeout?.()
-    this.#cancelHandoverTimeout = undefined
+    this.#cancelPublisherSwitchTimeout?.()
+    this.#cancelPublisherSwitchTimeout = undefined
     const errors: unknown[] = []
     for (const update of updates) {
       try {

@@ -215,14 +215,15 @@ function isFedBy(chan: Chan, sender: Address, seen = new Set<Chan>()): boolean {
 }
 
 const isInShield = ({ present }: Address): boolean => (present as Cell | undefined)?.turn?.shields?.isOpen === true
-const isFinishingJob = (stage: Address): boolean =>
-  !drainings.has(stage) && ((stage.present as Cell | undefined)?.extra?.run as GoroutineRunner)?.isFinishingJob
+const isStageFinishingJob = (stage: Address): boolean =>
+  !drainings.has(stage) && ((stage.present as Cell | undefined)?.extra?.run as GoroutineRunner)?.isStageFinishingJob
 
 /** True if another goroutine may still send. Each has the whole channel, so one that drains it counts as no sender. */
 function isFed(chan: Chan, since: number, seen: Set<Address>): boolean {
   if (chan.stream?.isProduced === true) return !chan.closed
   const { creator, hasOtherSender } = chan
-  if (creator && !seen.has(creator) && (isInShield(creator) || (hasOtherSender && isFinishingJob(creator)))) return true
+  if (creator && !seen.has(creator) && (isInShield(creator) || (hasOtherSender && isStageFinishingJob(creator))))
+    return true
   return [...(chan.feeders ?? [])].some(feeder => {
     if (seen.has(feeder) || drainings.get(feeder)?.lastTries.has(chan)) return false
     return isAtWork(feeder, chan.core.platform.now(), since, seen) || hasInputLeft(feeder, chan, since, seen)
@@ -242,6 +243,6 @@ export function isAtWork(stage: Address, now: number, since = -Infinity, seen = 
   if (seen.has(stage)) return false
   seen.add(stage)
   const { receivedAt = since, inputs = [] } = drainings.get(stage) ?? {}
-  if (isInShield(stage) || isFinishingJob(stage)) return true
+  if (isInShield(stage) || isStageFinishingJob(stage)) return true
   return now < receivedAt + PIPELINE_STAGE_STOP_TIMEOUT_MS || inputs.some(input => isFed(input, since, seen))
 }

@@ -83,23 +83,23 @@ function onRequest(state: EndState, reachesAll: boolean): EndStep {
 }
 
 /** True if the function ends because it was asked to, so that another run must go on with its work. */
-function isYieldingToNextRun({ role, request }: EndState, { how, isCausedByEndRequest }: Exit): boolean {
+function isEndingToBeReplaced({ role, request }: EndState, { how, isCausedByEndRequest }: Exit): boolean {
   if (request === 'none') return false
   return role === 'job' ? how === 'error' : role === 'service' || isCausedByEndRequest
 }
 
 function onExit(state: EndState, exit: Exit): EndStep {
   if (exit.how === 'return')
-    return state.role === 'service' && isYieldingToNextRun(state, exit)
+    return state.role === 'service' && isEndingToBeReplaced(state, exit)
       ? [state, 'limit request', 'await descendants']
       : [state, 'await descendants']
-  if (!isYieldingToNextRun(state, exit)) return [state]
+  if (!isEndingToBeReplaced(state, exit)) return [state]
   if (state.request === 'all') return [state, 'limit request', 'await descendants']
   return [{ ...state, request: 'all' }, 'ask descendants', 'limit request', 'await descendants']
 }
 
 function onGoroutineEnded(before: EndState, exit: Exit): EndStep {
-  const [state, ...effects]: EndStep = isYieldingToNextRun(before, exit)
+  const [state, ...effects]: EndStep = isEndingToBeReplaced(before, exit)
     ? stepEnd(before, { type: 'dismiss' })
     : [before]
   const isComplete = exit.how === 'return' && state.role === 'job'

@@ -218,7 +218,7 @@ export class GoroutineRunner {
   /**
    * True while a goroutine that was asked to end may be finishing a job, and waits for no other stage of its pipeline.
    */
-  get isFinishingJob(): boolean {
+  get isStageFinishingJob(): boolean {
     if (!this.isAskedToEnd || !this.hasSignal || this.awaitsDescendants) return false
     if (CancelScope.of(this.cell).has(({ kind, sends }) => kind === 'group' || kind === 'task' || sends === false))
       return false

@@ -12,13 +12,13 @@ import { DeferredStart, IDLE_SAMPLES, MAX_SAMPLES, SAMPLE_INTERVAL_MS, type Star
 import type { GoroutineThread } from './thread.ts'
 
 /** The main thread, one worker and one extra for goroutines. With more threads, pipeline stages are spread anyway. */
-const THREADS_ON_TWO_CORES = 3
+const THREAD_COUNT_ON_TWO_CORES = 3
 /** A pipeline stage gets its own thread if its neighbor is sampled busy this often. Fewer could be a cold start. */
 const MIN_WORK_SAMPLES = 20
 /** If a pipeline's first value takes longer than this, the time is put down to set-up, not to work for each value. */
-const MAX_FIRST_VALUE_MS = 250
+const MAX_FIRST_VALUE_SAMPLE_MS = 250
 /** The most pipeline stages that may wait for a thread to be chosen. Limited, as each waits for the one before it. */
-const MAX_DEFERRED = 64
+const MAX_STAGES_AWAITING_PLACEMENT = 64
 /** The search for channels looks at this many values of a goroutine's arguments, the outermost first. */
 const MAX_SEARCHED_VALUES = 256
 
@@ -45,7 +45,7 @@ export class StagePlacement {
 
   /** Starts a goroutine by calling `start`, and notes its channels. */
   start(protocol: number, args: readonly unknown[], start: Start): Started {
-    if (this.#core.platform.threads > THREADS_ON_TWO_CORES) return start()
+    if (this.#core.platform.threads > THREAD_COUNT_ON_TWO_CORES) return start()
     const sides = channelsIn(args)
     const channels = [...sides.keys()]
     const links = channels.filter(({ capacity }) => capacity === 0)
@@ -71,7 +71,7 @@ export class StagePlacement {
     // Picks the thread `home` by rating all others as busier, as only a choice by load can pick the spare thread.
     const beside = (home: number): number => platform.chooseThread(undefined, thread => Number(thread !== home))
     const stage = start(() => (isApart ? undefined : beside(partners[0]!.started.address.home))) as DeferredStart
-    if (this.deferred.size >= MAX_DEFERRED || !spare.mayWait) return stage.place()
+    if (this.deferred.size >= MAX_STAGES_AWAITING_PLACEMENT || !spare.mayWait) return stage.place()
     this.deferred.add(stage)
     void this.#computes(stage, partners, links).then(computes => {
       this.deferred.delete(stage)
@@ -105,7 +105,7 @@ export class StagePlacement {
       const awaitsInput = !hasInput && unused.some(({ receivers }) => isRemote(receivers.first))
       idleSamples = activity === 'idle' || hasOutput || awaitsInput ? idleSamples + 1 : 0
       if (idleSamples === 0 && activity === 'busy' && busySamples++ === 0) busySince = platform.now()
-      const isValueWork = hasInput || (hasOutput && platform.now() - busySince <= MAX_FIRST_VALUE_MS)
+      const isValueWork = hasInput || (hasOutput && platform.now() - busySince <= MAX_FIRST_VALUE_SAMPLE_MS)
       if (busySamples >= MIN_WORK_SAMPLES && isValueWork) return true
     }
     return false

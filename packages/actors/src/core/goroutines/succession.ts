@@ -24,7 +24,7 @@ export type RunEndRequest = 'adopt' | 'replace' | 'await'
 /** How a goroutine's run has ended. `superseded`: its actor moved again. `ended`: unfinished, so it must run again. */
 export type GoroutineRunOutcome = 'superseded' | 'ended' | ['value', unknown] | ['error', TroupeError]
 
-const REPLACED_STOP_REASON = 'its work goes on elsewhere, or with newer code'
+const GOROUTINE_REPLACED_REASON = 'its work goes on elsewhere, or with newer code'
 
 /**
  * Called when an actor that is not running sends on a channel or closes it. Before a move, that is how a `stopping`
@@ -70,11 +70,11 @@ export function handleRunEndRequest(
   return promise
 }
 function endRunByDeadline({ cell, ended, needsOvertime }: GoroutineRunner): void {
-  askGoroutineToEnd(cell, REPLACED_STOP_REASON)
+  askGoroutineToEnd(cell, GOROUTINE_REPLACED_REASON)
   const cancels = [
-    cell.core.later(DEFAULT_WORK_LIMIT_MS, () => askGoroutineToEnd(cell, REPLACED_STOP_REASON, true)),
+    cell.core.later(DEFAULT_WORK_LIMIT_MS, () => askGoroutineToEnd(cell, GOROUTINE_REPLACED_REASON, true)),
     cell.core.later(DEFAULT_WORK_LIMIT_MS + (needsOvertime ? overtimeMs(Infinity) : 0), () => {
-      cutGoroutine(cell, REPLACED_STOP_REASON)
+      cutGoroutine(cell, GOROUTINE_REPLACED_REASON)
       requestStop(cell, false)
     }),
   ]

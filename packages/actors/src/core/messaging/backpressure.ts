@@ -43,7 +43,7 @@ const isRouted = ({ protocol }: Address, method: string): boolean => protocol.ro
 const routedKeyOf = (to: Address, method: string, argument: unknown): string | undefined =>
   isRouted(to, method) ? (argument as [key: string])[0] : undefined
 /** Hashes an actor, or a key that it routes, to a number that is the same on all threads of a process. */
-const backlogMarkIdOf = ({ home, birth, serial }: Address, key?: string): number =>
+const backlogTableIdOf = ({ home, birth, serial }: Address, key?: string): number =>
   new ValueHasher(undefined).hash([home, birth, serial, key])
 
 /** True if backpressure may refuse this handler's calls. False for internal ones, and those that keep or end leases. */
@@ -61,7 +61,7 @@ export class Backpressure {
   /**
    * The actors that this thread has marked as backlogged, by id, each with the function that gives its pressure now.
    */
-  readonly #backlogMarks = new Map<number, () => number>()
+  readonly #pressureReadersByActor = new Map<number, () => number>()
   readonly #queuedBytesByReceiver = new Map<number, QueuedBytesForReceiver>()
   /** The counter to which the latest sent message will be charged, and the size of its queue before that message. */
   #lastChargedSend: { readonly queued: QueuedBytesForReceiver; readonly before: number } | undefined
@@ -77,7 +77,9 @@ export class Backpressure {
     const key = routedKeyOf(to, name, argument)
     this.#chargePreviousSend(to, key)
     if (isSentByHandler(owner))
-      this.#publishBacklogMark(backlogMarkIdOf(owner.address), () => Math.min(FEEDS_BACKLOG, this.#pressureOf(to, key)))
+      this.#shareBacklogLevelWithThreads(backlogTableIdOf(owner.address), () =>
+        Math.min(FEEDS_BACKLOG, this.#pressureOf(to, key)),
+      )
     if (!this.#mustRefuseMessage(to, key, owner)) return undefined
     const handler = this.#refusableHandlerOf(to, owner, name, argument)
     if (handler === undefined) return undefined
@@ -109,7 +111,7 @@ export class Backpressure {
   /** An actor's backpressure level. It has a backlog if many messages wait in its mailbox, or here on their way. */
   #pressureOf(to: Address, key: string | undefined): number {
     const { platform, limits } = this.#core
-    const id = backlogMarkIdOf(to, key)
+    const id = backlogTableIdOf(to, key)
     const waiting = Math.min(this.#queuedBytesByReceiver.get(id)?.bytes ?? 0, this.#bytesQueuedFor(to))
     if (waiting > limits.paced.bytes / 2) return HAS_BACKLOG
     return Math.max(
@@ -130,7 +132,7 @@ export class Backpressure {
     const before = this.#bytesQueuedFor(to)
     if (before <= this.#core.limits.paced.bytes) return
     this.#scheduleBacklogCheck()
-    const id = backlogMarkIdOf(to, key)
+    const id = backlogTableIdOf(to, key)
     if (!this.#queuedBytesByReceiver.has(id)) this.#queuedBytesByReceiver.set(id, { to, bytes: 0 })
     this.#lastChargedSend = { queued: this.#queuedBytesByReceiver.get(id)!, before }
   }
@@ -156,30 +158,32 @@ export class Backpressure {
 
   /** Marks an actor as backlogged. Called if message memory is short, and its mailbox is over the `ready()` limit. */
   markBacklogged(cell: Cell): void {
-    this.#publishBacklogMark(backlogMarkIdOf(cell.address), () => (cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG))
+    this.#shareBacklogLevelWithThreads(backlogTableIdOf(cell.address), () =>
+      cell.hasBacklog ? HAS_BACKLOG : NO_BACKLOG,
+    )
   }
   /** Passes a receiver's backpressure on to the router that forwards to it. Called while message memory is short. */
   propagateBackpressure({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
     const key = routedKeyOf(to, this.#core.platform.methods.text(method), argument)
     this.#chargePreviousSend(to, key)
-    this.#publishBacklogMark(
-      backlogMarkIdOf(address, turn && routedKeyOf(address, turn.method.name, turn.argument)),
+    this.#shareBacklogLevelWithThreads(
+      backlogTableIdOf(address, turn && routedKeyOf(address, turn.method.name, turn.argument)),
       () => this.#pressureOf(to, key),
     )
   }
   /** Publishes an actor's backpressure to all threads, unless an equal or higher level is published already. */
-  #publishBacklogMark(actor: number, pressureNow: () => number): void {
+  #shareBacklogLevelWithThreads(actor: number, pressureNow: () => number): void {
     const { budget } = this.#core.platform
     const pressure = pressureNow()
-    if (pressure <= (this.#backlogMarks.get(actor)?.() ?? NO_BACKLOG)) return
+    if (pressure <= (this.#pressureReadersByActor.get(actor)?.() ?? NO_BACKLOG)) return
     this.#scheduleBacklogCheck()
-    this.#backlogMarks.set(actor, pressureNow)
+    this.#pressureReadersByActor.set(actor, pressureNow)
     budget.markBacklogLevel(actor, pressure)
-    budget.publishBacklogMarkCount(this.#backlogMarks.size)
+    budget.publishBackloggedActorCount(this.#pressureReadersByActor.size)
   }
   /** Starts the periodic check of backlogs, unless it is running. Call it before recording a new backlog. */
   #scheduleBacklogCheck(): void {
-    if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size === 0)
+    if (this.#pressureReadersByActor.size + this.#queuedBytesByReceiver.size === 0)
       this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())
   }
   #checkBacklogs(): void {
@@ -187,15 +191,15 @@ export class Backpressure {
     for (const [id, { to }] of this.#queuedBytesByReceiver)
       if (budget.words[NEARLY_FULL_FLAG_INDEX] === 0 || this.#bytesQueuedFor(to) <= this.#core.limits.paced.bytes)
         this.#queuedBytesByReceiver.delete(id)
-    for (const [actor, pressureNow] of this.#backlogMarks) {
+    for (const [actor, pressureNow] of this.#pressureReadersByActor) {
       if (budget.words[NEARLY_FULL_FLAG_INDEX] !== 0 && pressureNow() !== NO_BACKLOG) continue
-      this.#backlogMarks.delete(actor)
+      this.#pressureReadersByActor.delete(actor)
       budget.markBacklogLevel(actor, NO_BACKLOG)
     }
     // Publish all backlogs again, as an actor that hashes to the same shared-memory slot may have cleared that slot.
-    for (const [actor, pressureNow] of this.#backlogMarks) budget.markBacklogLevel(actor, pressureNow())
-    budget.publishBacklogMarkCount(this.#backlogMarks.size)
-    if (this.#backlogMarks.size + this.#queuedBytesByReceiver.size > 0)
+    for (const [actor, pressureNow] of this.#pressureReadersByActor) budget.markBacklogLevel(actor, pressureNow())
+    budget.publishBackloggedActorCount(this.#pressureReadersByActor.size)
+    if (this.#pressureReadersByActor.size + this.#queuedBytesByReceiver.size > 0)
       this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())
   }
 }

@@ -5,7 +5,7 @@
 import type { Address } from '../actors/address.ts'
 import { nameKey } from '../behaviors/protocol.ts'
 import { NameTaken, NodeRefused } from '../errors.ts'
-import type { NameThread } from './thread.ts'
+import type { ThreadWithNameRegistry } from './thread.ts'
 
 export interface NameEntry {
   readonly name: string
@@ -18,17 +18,17 @@ export interface NameEntry {
    */
   readonly isDoubtful?: true
 }
-type Rival = NameEntry & { hasLost?: true }
+type CompetingNameEntry = NameEntry & { hasLost?: true }
 
 export class NameTable {
-  readonly #core: NameThread
+  readonly #core: ThreadWithNameRegistry
   protected readonly entries = new Map<string, NameEntry>()
   /**
    * By name: a second actor that claims it. It gets the name once that is free, unless it was told that it has lost.
    */
-  protected readonly rivals = new Map<string, Rival>()
+  protected readonly rivals = new Map<string, CompetingNameEntry>()
 
-  constructor(core: NameThread) {
+  constructor(core: ThreadWithNameRegistry) {
     this.#core = core
   }
 
@@ -44,7 +44,7 @@ export class NameTable {
     else this.#resolveNameConflict(key, holder, { name, address, claimer })
   }
   /** Asks whether `holder` is alive before `rival` loses its name. A blocked thread may report a holder that has stopped. */
-  #resolveNameConflict(key: string, holder: Address, rival: Rival): void {
+  #resolveNameConflict(key: string, holder: Address, rival: CompetingNameEntry): void {
     const { calls } = this.#core
     const known = this.rivals.get(key)
     if (known?.address.equals(rival.address) === false)

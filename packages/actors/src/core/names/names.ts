@@ -12,7 +12,7 @@ import { nameKey } from '../behaviors/protocol.ts'
 import { InvalidCall, NameTaken } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import { keyOf, NameTable } from './name-table.ts'
-import type { NameThread } from './thread.ts'
+import type { ThreadWithNameRegistry } from './thread.ts'
 
 /** A registered name whose actor lives in this process, as the main thread tracks it. */
 export interface LocalName {
@@ -30,13 +30,13 @@ export interface LocalName {
 }
 
 export class Names {
-  readonly #core: NameThread
+  readonly #core: ThreadWithNameRegistry
   readonly #table: NameTable
   /** On the main thread: the names of this process, by actor id. Two actors may have one name until the table decides. */
   protected readonly local = new Map<string, LocalName>()
   protected readonly isMain: boolean
 
-  constructor(core: NameThread) {
+  constructor(core: ThreadWithNameRegistry) {
     this.#core = core
     this.#table = new NameTable(core)
     this.isMain = core.platform.thread === 0

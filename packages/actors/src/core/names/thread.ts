@@ -3,8 +3,8 @@ import type { Address } from '../actors/address.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 import type { Names } from './names.ts'
 
-export interface NameThread extends MessagingThread {
-  readonly core: NameThread
+export interface ThreadWithNameRegistry extends MessagingThread {
+  readonly core: ThreadWithNameRegistry
   readonly names: Names
   readonly calls: MessagingThread['calls'] & {
     /** Probes a named actor. Its name is claimed again if it is alive, and released otherwise. */

@@ -16,7 +16,7 @@ import { supervisionCalls } from './calls/supervision-calls.ts'
 import { threadCalls } from './calls/thread-calls.ts'
 
 /** A placeholder for a call that no supported release makes any more, so that the later calls keep their numbers. */
-const RETIRED_CALL_NAME = ''
+const REMOVED_CALL_PLACEHOLDER = ''
 
 // oxfmt-ignore
 const NAMES = [
@@ -28,7 +28,7 @@ const NAMES = [
   'allPresent', 'hasWork', 'stopIfIdle', 'openAsks', 'flushKey', 'balance', 'vouch', 'vouched', 'hubNotice',
   'sendBarrier', 'barrier', 'reportNames', 'sourceIndex', 'hasEnded', 'identifyStore', 'closeStore', 'logOnce',
   'acquireSlots', 'releaseSlots', 'runProgress', 'lostBefore', 'checkEndedNodes', 'forgotNodes', 'serialsUsed',
-  'runPatience', 'queryIndex', 'runOutcomes', 'leaveChannels', 'takeChannel', RETIRED_CALL_NAME, 'findChannel',
+  'runPatience', 'queryIndex', 'runOutcomes', 'leaveChannels', 'takeChannel', REMOVED_CALL_PLACEHOLDER, 'findChannel',
   'adoptGoroutine', 'followAsk', 'cancelAsk', 'followGoroutine', 'backlog',
   'supervise', 'markUnfinished', 'askToEnd', 'channelSides',
   'leftBehind', 'lostTree', 'usedChannels', 'drainChannels',
@@ -41,7 +41,7 @@ const NAMES = [
   'listCallers', 'dismissCallers',
   'shardLost',
 ] as const
-export type CallName = Exclude<(typeof NAMES)[number], typeof RETIRED_CALL_NAME>
+export type CallName = Exclude<(typeof NAMES)[number], typeof REMOVED_CALL_PLACEHOLDER>
 export const callNames: readonly string[] = NAMES
 
 /** The calls that a thread knows only once it has installed an optional part (part.ts). */

@@ -1,5 +1,5 @@
 // The cluster, as a part that a thread installs. Only a system with the option `node` loads this file.
-import { NodeStages } from '../cluster/leave.ts'
+import { NodeShutdownStages } from '../cluster/leave.ts'
 import { ClusterNames } from '../cluster/names.ts'
 import { Nodes } from '../cluster/nodes.ts'
 import { OrderBarriers } from '../cluster/order-barriers.ts'
@@ -20,7 +20,7 @@ export const clusterPart: Part<ClusterThread> = {
     retirements: new Retirements(core),
     stalls: new Stalls(core),
     barriers: new OrderBarriers(core),
-    nodeStages: new NodeStages(core),
+    nodeStages: new NodeShutdownStages(core),
   }),
 }
 

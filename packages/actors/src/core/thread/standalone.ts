@@ -3,7 +3,7 @@
 //
 // Invariant: each stand-in answers as the real service would if it knew no other node. No thread id is remote here.
 import type { ClusterDismissals, DismissingGateway } from '../cluster/dismissals.ts'
-import type { NodeStages } from '../cluster/leave.ts'
+import type { NodeShutdownStages } from '../cluster/leave.ts'
 import type { NodeLosses } from '../cluster/node-down.ts'
 import type { Nodes } from '../cluster/nodes.ts'
 import type { OrderBarriers } from '../cluster/order-barriers.ts'
@@ -30,13 +30,13 @@ export interface ClusterView {
   >
   readonly stalls: Pick<Stalls, 'isBlocked' | 'noteGuest' | 'requestVouch' | 'unlessVouched' | 'unlessMainStalls'>
   readonly barriers: Pick<OrderBarriers, 'raised' | 'holds' | 'lift' | 'excuse' | 'flushRead'>
-  readonly nodeStages: NodeStages | undefined
+  readonly nodeStages: NodeShutdownStages | undefined
 }
 
 const no = (): boolean => false
 const nothing = (): undefined => undefined
 
-export function noNodes(core: JoinableThread): ClusterView['nodes'] {
+export function standaloneNodeList(core: JoinableThread): ClusterView['nodes'] {
   const gateways = new Set<DismissingGateway>()
   return {
     ...{ all: [], others: [], hosting: [], met: [], hosts: [], listed: [], areKnown: false, someGone: false },
@@ -64,7 +64,7 @@ export function noNodes(core: JoinableThread): ClusterView['nodes'] {
   }
 }
 
-export function noRetirements(core: JoinableThread): ClusterView['retirements'] {
+export function standaloneRetirements(core: JoinableThread): ClusterView['retirements'] {
   return {
     ...{ has: no, isStrange: no, avoids: no, inherits: no, isReplacement: false },
     ...{ partedFrom: nothing, lost: nothing, ended: nothing, moved: nothing },
@@ -73,14 +73,14 @@ export function noRetirements(core: JoinableThread): ClusterView['retirements'] 
 }
 
 /** The stall handling outside a cluster, which does nothing: each thread just waits for a blocked main thread. */
-export const noStalls: ClusterView['stalls'] = {
+export const standaloneStallHandling: ClusterView['stalls'] = {
   isBlocked: no,
   noteGuest: nothing,
   requestVouch: () => nothing,
   unlessVouched: (_thread, _request, answer) => answer,
   unlessMainStalls: answer => answer,
 }
-export const noBarriers: ClusterView['barriers'] = {
+export const standaloneBarriers: ClusterView['barriers'] = {
   raised: undefined,
   holds: no,
   lift: nothing,

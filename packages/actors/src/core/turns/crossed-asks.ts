@@ -3,7 +3,7 @@
 // (the edge chasing of Chandy, Misra and Haas).
 //
 // Invariants:
-// - Only an ask that has waited for MIN_WAIT_BEFORE_PROBE_MS behind an open turn starts a probe or carries one on.
+// - Only an ask that has waited for DEADLOCK_PROBE_DELAY_MS behind an open turn starts a probe or carries one on.
 // - As in a call chain, a turn is taken to await each of its open asks, unless it has piped a promise.
 // - All probes of a cycle choose the same ask to fail: the one with the shortest deadline, which would have expired.
 import { Address } from '../actors/address.ts'
@@ -20,11 +20,11 @@ import { openTurns, type Turn } from './turn.ts'
 import { managesOwnWork } from './work/under-way.ts'
 
 /** How long an ask waits before deadlock detection starts, as a shorter timeout in the handler may end the cycle. */
-const MIN_WAIT_BEFORE_PROBE_MS = 700
+const DEADLOCK_PROBE_DELAY_MS = 700
 /** The least time between two searches of one mailbox for ask cycles. */
 const CYCLE_SEARCH_INTERVAL_MS = 150
 /** How many queued messages deadlock detection searches. A cycle behind a longer backlog ends when its asks expire. */
-const MAX_SEARCHED_MESSAGES = 65_536
+const MAX_MESSAGES_IN_CYCLE_SEARCH = 65_536
 const MAX_HANDLERS_IN_CYCLE_ERROR = 8
 
 /** An ask waiting in the mailbox of `holder`. `waiter` identifies the asking turn, and `ms` is the ask's deadline. */
@@ -33,20 +33,20 @@ export type QueuedAsk = [thread: ThreadNumber, holder: ActorRef, waiter: string,
 type DeadlockProbe = [origin: ActorRef, id: string, victim: QueuedAsk, handlers: string[]]
 /** A turn that waits for an ask. `ask` is the number of that ask on the turn's thread, or negative if it is not known. */
 type WaitingTurn = [actor: ActorRef, turn: number, ask: number]
-export type ProbeStep = [WaitingTurn, DeadlockProbe]
+export type DeadlockProbeStep = [WaitingTurn, DeadlockProbe]
 
-interface ProbeThread extends TurnThread {
+interface DeadlockProbingThread extends TurnThread {
   readonly calls: TurnThread['calls'] & { send(thread: number, call: 'probeCycle' | 'breakCycle', args: unknown): void }
 }
 
 /** For each actor awaiting deadlock detection: its queued asks that began up to this time are already checked. */
 const asksProbedUntil = new WeakMap<Cell, number>()
 /** For each turn: the ids of the deadlock probes that have passed it. */
-const probeIdsByTurn = new WeakMap<Turn, Set<string>>()
+const deadlockProbeIdsByTurn = new WeakMap<Turn, Set<string>>()
 
 /** Schedules deadlock detection when an ask is queued behind a running turn, as every ask cycle is closed that way. */
 export function watchForAskCycle(cell: Cell): void {
-  if (!asksProbedUntil.has(cell)) scheduleCycleSearch(cell, MIN_WAIT_BEFORE_PROBE_MS, -Infinity)
+  if (!asksProbedUntil.has(cell)) scheduleCycleSearch(cell, DEADLOCK_PROBE_DELAY_MS, -Infinity)
 }
 function scheduleCycleSearch(cell: Cell, ms: number, until: number): void {
   if (!asksProbedUntil.has(cell)) cell.core.later(ms, () => startCycleProbes(cell))
@@ -54,24 +54,24 @@ function scheduleCycleSearch(cell: Cell, ms: number, until: number): void {
 }
 function startCycleProbes(cell: Cell): void {
   const { core } = cell
-  const [since, until] = [asksProbedUntil.get(cell)!, core.platform.now() - MIN_WAIT_BEFORE_PROBE_MS]
+  const [since, until] = [asksProbedUntil.get(cell)!, core.platform.now() - DEADLOCK_PROBE_DELAY_MS]
   asksProbedUntil.delete(cell)
   // Only a turn that has sent an ask can be in a deadlock. If it sends one later, that ask triggers the detection.
-  if (!openTurns(cell).some(turn => turn.hasAsked && isBlockingMailbox(turn))) return
+  if (!openTurns(cell).some(turn => turn.mayHaveSentAsk && isBlockingMailbox(turn))) return
   const asks = queuedAsks(cell)
   const next = asks.reduce((min, { startedAt }) => (startedAt > until ? Math.min(min, startedAt) : min), Infinity)
   if (next < Infinity) scheduleCycleSearch(cell, Math.max(CYCLE_SEARCH_INTERVAL_MS, next - until), until)
   const [origin, id] = [refTo(cell.address), `${cell.address.id} ${until}`]
-  const steps: ProbeStep[] = []
+  const steps: DeadlockProbeStep[] = []
   for (const ask of asks)
     if (ask.startedAt > since && ask.startedAt <= until)
-      forwardProbe(core, ask, [origin, id, toQueuedAsk(cell, ask), []], steps)
+      forwardDeadlockProbe(core, ask, [origin, id, toQueuedAsk(cell, ask), []], steps)
   advanceDeadlockProbes(core, steps)
 }
 
 /** Follows deadlock probes through the turns of this thread, and sends them on to other threads. */
-export function advanceDeadlockProbes(core: TurnThread, steps: ProbeStep[]): void {
-  const until = core.platform.now() - MIN_WAIT_BEFORE_PROBE_MS
+export function advanceDeadlockProbes(core: TurnThread, steps: DeadlockProbeStep[]): void {
+  const until = core.platform.now() - DEADLOCK_PROBE_DELAY_MS
   for (const [[actor, serial, number], [origin, id, victim, earlier]] of steps) {
     const turn = cellOf(core, actor)?.openTurn(serial)
     const hasGivenUp = number >= 0 && core.asks.find(number) === undefined
@@ -83,31 +83,36 @@ export function advanceDeadlockProbes(core: TurnThread, steps: ProbeStep[]): voi
       onCycleDetected(cell, victim, handlers)
       continue
     }
-    if (probeIdsByTurn.get(turn)?.has(id) === true) continue
+    if (deadlockProbeIdsByTurn.get(turn)?.has(id) === true) continue
     const queued = isBlockingMailbox(turn) ? queuedAsks(cell).filter(({ startedAt }) => startedAt <= until) : []
     const isAwaited = turn.fate === undefined && isOpenAskFromTurn(asker)
     if (isAwaited || queued.length > 0)
-      probeIdsByTurn.set(turn, (probeIdsByTurn.get(turn) ?? new Set<string>()).add(id))
-    if (isAwaited) forwardProbe(core, asker, [origin, id, victim, handlers], steps)
+      deadlockProbeIdsByTurn.set(turn, (deadlockProbeIdsByTurn.get(turn) ?? new Set<string>()).add(id))
+    if (isAwaited) forwardDeadlockProbe(core, asker, [origin, id, victim, handlers], steps)
     for (const ask of queued)
-      forwardProbe(core, ask, [origin, id, askWithShorterDeadline(victim, toQueuedAsk(cell, ask)), handlers], steps)
+      forwardDeadlockProbe(
+        core,
+        ask,
+        [origin, id, askWithShorterDeadline(victim, toQueuedAsk(cell, ask)), handlers],
+        steps,
+      )
   }
 }
 /** Passes a deadlock probe to the turn that has made `ask`. */
-function forwardProbe(core: TurnThread, ask: Asker, probe: DeadlockProbe, steps: ProbeStep[]): void {
-  const { routes, platform, nodes, calls } = core as ProbeThread
+function forwardDeadlockProbe(core: TurnThread, ask: Asker, probe: DeadlockProbe, steps: DeadlockProbeStep[]): void {
+  const { routes, platform, nodes, calls } = core as DeadlockProbingThread
   const { actor, turn } = ask.chain!
   const { thread, number } = ask.peekHandle?.() ?? {
     thread: ask instanceof CancellableAsk ? ask.thread : routes.threadIdOf(routes.of(actor)),
     number: -1,
   }
-  const step: ProbeStep = [[refTo(actor), turn, number], probe]
+  const step: DeadlockProbeStep = [[refTo(actor), turn, number], probe]
   if (thread === platform.thread) steps.push(step)
   else if (supports(nodes.releaseOf(thread), 'cycleProbes')) calls.send(thread, 'probeCycle', step)
 }
 
 function onCycleDetected(origin: Cell, victim: QueuedAsk, handlers: string[]): void {
-  const core = origin.core as ProbeThread
+  const core = origin.core as DeadlockProbingThread
   const [{ number: thread }] = victim
   if (thread === core.platform.thread) breakCycle(core, victim, handlers)
   else core.calls.send(thread, 'breakCycle', [victim, handlers])
@@ -137,7 +142,7 @@ function queuedAsks({ mailbox }: Cell): Asker[] {
   if (!mailbox?.asks) return asks
   mailbox.some((_, from, index) => {
     if (!(from instanceof Address) && isOpenAskFromTurn(from)) asks.push(from)
-    return asks.length === mailbox.asks || index >= MAX_SEARCHED_MESSAGES
+    return asks.length === mailbox.asks || index >= MAX_MESSAGES_IN_CYCLE_SEARCH
   })
   return asks
 }

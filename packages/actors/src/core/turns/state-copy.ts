@@ -5,7 +5,7 @@ import {
   type InitialStateFactory,
   ShapedState,
   findStateShape,
-  type StateShape,
+  type StateGettersAndPrototypes,
   restoreStateShape,
 } from '../actors/state-shape.ts'
 import { stateOf } from '../behaviors/definition.ts'
@@ -15,7 +15,7 @@ import { traitsOf } from '../behaviors/traits.ts'
 import type { Cell } from './cell.ts'
 
 /** Returns the getters and prototypes that copying an actor's state would lose, if any. Throws NotSendable. */
-export function shapeOfState(cell: Cell): StateShape | undefined {
+export function shapeOfState(cell: Cell): StateGettersAndPrototypes | undefined {
   const { behavior, protocol } = cell.loaded!
   if (typeof cell.state !== 'object' || traitsOf(protocol)?.internal === true) return undefined
   return findStateShape(behavior, cell.state, initialStateFactoryOf(cell))

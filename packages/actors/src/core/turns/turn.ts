@@ -96,7 +96,7 @@ export class Turn extends TimerNode implements TakenMessage {
   }
 
   /** True if the turn may have sent an ask, and false if it certainly has not. */
-  get hasAsked(): boolean {
+  get mayHaveSentAsk(): boolean {
     return this.#chain !== undefined
   }
 

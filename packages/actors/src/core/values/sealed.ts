@@ -105,7 +105,7 @@ export function sealedBy(core: ValueThread, value: unknown, use: 'stored' | 'mes
   const { codec, node } = core.platform
   const isStored = use === 'stored'
   const borrowed =
-    node === undefined ? codec.borrow(value, false, undefined, isStored) : codec.borrowWire(value, isStored)
+    node === undefined ? codec.borrow(value, false, undefined, isStored) : codec.encodeIntoReusedBuffer(value, isStored)
   const { bytes, start, end, sealed: within = 0 } = borrowed
   return new Sealed(copyBytes(bytes, start, end), within + 1)
 }

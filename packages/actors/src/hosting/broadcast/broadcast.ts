@@ -17,7 +17,7 @@ import { supports } from '../../core/peers/release.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import { hasImportedBehavior, nodeProxy, OWN_NODE_KEY } from '../per-node/node-proxy.ts'
 import type { HostingThread } from '../thread.ts'
-import { EACH_KEY, BROADCAST_TO_SHARDS, oneKeyPerShard } from './shard-keys.ts'
+import { BROADCAST_TO_KEYS, BROADCAST_TO_SHARDS, oneKeyPerShard } from './shard-keys.ts'
 import { broadcastToPool } from './pool-broadcast.ts'
 import { type MemberReply, ReplyStream, stopCollector } from './reply-stream.ts'
 
@@ -116,7 +116,7 @@ function sendBroadcast(
     new RoutedRef(group, group.protocol, key, owner, { ...limits, onLateReply: stopCollector })
   const { routers } = groupOf(group)
   const shards = routers.length
-  const request = [EACH_KEY, ...call]
+  const request = [BROADCAST_TO_KEYS, ...call]
   if (shards === 0 && isAsk) stream.addAllShards(via('').askUnknown(FLUSH, [BROADCAST_TO_SHARDS, ...request]))
   else if (shards === 0) via('').tellUnknown(FLUSH, [BROADCAST_TO_SHARDS, ...request])
   for (const [shard, key] of oneKeyPerShard(shards).entries()) {

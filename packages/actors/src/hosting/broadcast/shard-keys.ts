@@ -2,8 +2,8 @@
 import { slotOf } from '../../core/groups/key-slot.ts'
 
 /** The argument that turns a `FLUSH` request into a broadcast to a shard's keys. Release 0.8.0 answers undefined. */
-export const EACH_KEY = 'each key'
-/** The argument that requests a broadcast to all shards, if their number is unknown. `EACH_KEY` and the call follow. */
+export const BROADCAST_TO_KEYS = 'each key'
+/** The argument that requests a broadcast to all shards, if their number is unknown. `BROADCAST_TO_KEYS` and the call follow. */
 export const BROADCAST_TO_SHARDS = 'each shard'
 
 /** For each number of shards: a list with one key of each shard. */

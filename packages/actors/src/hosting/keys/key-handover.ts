@@ -16,14 +16,19 @@ export type { FollowerWire, TimerData }
 const feedOf = (ctx: Sends, ref: AnyRef): Feed | undefined => localCell(ctx, ref)?.extra?.feed as Feed | undefined
 
 /** Returns the subscribers to the events of a key's local actor that its replica `to` does not know of yet. */
-export function followersToShare(ctx: Sends, ref: AnyRef, to: string, withListeners: boolean): FollowerWire[] {
+export function subscribersToShareWithReplica(
+  ctx: Sends,
+  ref: AnyRef,
+  to: string,
+  withListeners: boolean,
+): FollowerWire[] {
   const { nodes, routes } = receiver(ctx).core
   const mayShareListener = ({ address }: ActorRef): boolean =>
     withListeners && supports(nodes.releaseOf(routes.threadIdOf(address)), 'keyHandover')
   return feedOf(ctx, ref)?.share(to, mayShareListener) ?? []
 }
 /** Subscribes another replica's subscribers to a key's local actor, from after its event number `since`. */
-export function addInheritedFollowers(
+export function addSubscribersOfOtherReplica(
   ctx: Sends,
   ref: AnyRef,
   followers: readonly FollowerWire[],

@@ -27,7 +27,7 @@ const MESSAGE_BYTES = 256
 /** `ready()` waits while parked messages take more than this share of their limit. */
 const CROWDED_SHARE = 1 / 16
 /** How many messages move at a time from the off-heap overflow queue back into the router's mailbox. */
-const SPILL_RETURN_BATCH_SIZE = 512
+const OVERFLOW_REQUEUE_BATCH_SIZE = 512
 const REASONS = {
   store: 'too many keys are waiting for the store; try again later',
   thread: 'its thread is overloaded; try again later',
@@ -162,7 +162,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
     const { core, status } = this.#cell
     const { memory } = this.#queue
     if (status === 'running' && memory.parkedBytes <= memory.maxParkedBytes) {
-      spill.returnBatchToRouter(SPILL_RETURN_BATCH_SIZE, memory.maxParkedBytes - memory.parkedBytes)
+      spill.returnBatchToRouter(OVERFLOW_REQUEUE_BATCH_SIZE, memory.maxParkedBytes - memory.parkedBytes)
       this.#proceed()
     }
     const again = (): void => this.#returnSpilledToRouter(spill)

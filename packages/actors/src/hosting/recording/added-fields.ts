@@ -9,7 +9,7 @@ import { type FieldPath, type Fields, fieldsOf, missingFields, valueAt } from '.
 export type FieldDefault = readonly [path: FieldPath, value: unknown]
 
 /** A placeholder for an unknown init argument. It throws if `state()` reads it, or if it is copied. */
-export const UNKNOWN_INIT: unknown = new Proxy(() => {}, {
+export const UNKNOWN_INIT_PLACEHOLDER: unknown = new Proxy(() => {}, {
   get() {
     throw new TypeError('the init is not known')
   },

@@ -25,12 +25,12 @@ import { unshareInitialState } from '../../core/turns/first-states.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
-import { type StateShape, restoreStateShape } from '../../core/actors/state-shape.ts'
+import { type StateGettersAndPrototypes, restoreStateShape } from '../../core/actors/state-shape.ts'
 import { initialStateFactoryOf, shapeOfState } from '../../core/turns/state-copy.ts'
 import { type FieldPath, formatPath, isRecord, setField, valueAt } from '../../core/values/fields.ts'
 import { objectsIn } from '../../core/values/objects-in.ts'
 import { receiver, type Sends } from '../host.ts'
-import { AddedFields, type FieldDefault, UNKNOWN_INIT } from './added-fields.ts'
+import { AddedFields, type FieldDefault, UNKNOWN_INIT_PLACEHOLDER } from './added-fields.ts'
 import type { Sealed } from './recorded.ts'
 import { type Answered, NotDeterministic, Recording, type Timer, type Wanted, type Watch } from './recording.ts'
 import { ReplicatedTurnValues } from './recorded-values.ts'
@@ -69,7 +69,7 @@ export interface Call {
  * The snapshot of a replicated actor. It is stored and sent, so its names are fixed. `made`: the last id of a timer or
  * deferred reply. `origin`: the start time.
  */
-interface RecordedSnapshotWire extends StateShape {
+interface RecordedSnapshotWire extends StateGettersAndPrototypes {
   readonly state: unknown
   readonly timers: readonly (readonly [number, Timer])[]
   readonly watches: readonly Watch[]
@@ -365,7 +365,9 @@ export class RecordedActor {
     const { cell, behavior } = this.#recording
     return plainOf(
       behavior,
-      this.#initStatus === 'unknown' ? behavior.state(UNKNOWN_INIT as never) : initialStateFactoryOf(cell)(),
+      this.#initStatus === 'unknown'
+        ? behavior.state(UNKNOWN_INIT_PLACEHOLDER as never)
+        : initialStateFactoryOf(cell)(),
     )
   }
 

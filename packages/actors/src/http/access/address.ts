@@ -26,7 +26,7 @@ const isPrivateAddress = (address: string): boolean =>
  */
 export function callerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
   const { address } = incoming
-  const peer = address === undefined ? undefined : withoutMapping(address)
+  const peer = address === undefined ? undefined : unwrapIpv4MappedAddress(address)
   const hops = proxies === 0 ? undefined : reportedHops(incoming)
   if (hops === undefined || (proxies === undefined && !mayBeProxy(peer))) return peer
   if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
@@ -60,14 +60,14 @@ export function forwardedParameter(element: string, name: string): string | unde
 }
 
 /** Returns the IPv4 address that an IPv6 address such as `::ffff:10.0.0.1` stands for, and any other as it is. */
-const withoutMapping = (address: string): string =>
+const unwrapIpv4MappedAddress = (address: string): string =>
   address[0] === ':' ? address.replace(/^::ffff:(?=\d+\.)/, '') : address
 
 /** Parses an IP address and drops its port, which some proxies add and which differs for each connection. */
 function parseAddress(entry: string): string | undefined {
   const text = entry.trim().toLowerCase()
   const [, bracketed, withPort] = /^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/.exec(text) ?? []
-  const address = withoutMapping(bracketed ?? withPort ?? text)
+  const address = unwrapIpv4MappedAddress(bracketed ?? withPort ?? text)
   return isIP(address) === 0 ? undefined : address
 }
 

@@ -15,11 +15,11 @@ const SAFELY_DECODABLE_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
 /** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */
 const HANDLER_NAME_ESCAPES = /%(?:2[46BC]|3[ABD]|40)/g
 /** Matches the usual canonical paths, which need no rewriting. Their keys are words, or email addresses with `%40`. */
-const PLAIN_PATH = /^[\w-]+\/(?:\w(?:[\w.-]|%40)*\/)?[\w-]+$/
+const ALREADY_CANONICAL_PATH = /^[\w-]+\/(?:\w(?:[\w.-]|%40)*\/)?[\w-]+$/
 
 /** Returns the canonical form of a path below the gateway's base. Throws Denied if an escape is invalid. */
 export function canonicalPath(path: string): string {
-  if (PLAIN_PATH.test(path)) return path
+  if (ALREADY_CANONICAL_PATH.test(path)) return path
   const [door, ...key] = path.split('/').map(part => encodeURIComponent(decodeSegment(part).toWellFormed()))
   const name = key.pop()?.replaceAll(HANDLER_NAME_ESCAPES, decodeURIComponent)
   if (name === undefined) return door!

@@ -25,17 +25,17 @@ interface MiddlewareCheck {
   readonly isUpgrade: boolean
   arrived?: Incoming | undefined
 }
-type RequestWithCheck = { [MIDDLEWARE_CHECK_KEY]?: MiddlewareCheck } | undefined
+type RequestWithMiddlewareCheck = { [MIDDLEWARE_CHECK_KEY]?: MiddlewareCheck } | undefined
 
-const currentCheck = new AsyncLocalStorage<MiddlewareCheck | undefined>()
+const currentMiddlewareCheck = new AsyncLocalStorage<MiddlewareCheck | undefined>()
 
 /** Tags a synthetic request with the running middleware check, so that the gateway recognizes it when it comes back. */
 export const markAsReplayed = <R extends object>(request: R): R =>
-  Object.assign(request, { [MIDDLEWARE_CHECK_KEY]: currentCheck.getStore() })
+  Object.assign(request, { [MIDDLEWARE_CHECK_KEY]: currentMiddlewareCheck.getStore() })
 
 export class ReplayedRequests {
   readonly #base: string
-  readonly #runningChecks = new Map<string, MiddlewareCheck>()
+  readonly #runningMiddlewareChecks = new Map<string, MiddlewareCheck>()
 
   constructor(base: string) {
     this.#base = base
@@ -50,11 +50,11 @@ export class ReplayedRequests {
     const id = randomUUID()
     const door = `${this.#base}/${path.split('/', 1)[0]!}/`
     const check: MiddlewareCheck = { id, target: `${this.#base}/${path}`, door, isUpgrade }
-    this.#runningChecks.set(id, check)
+    this.#runningMiddlewareChecks.set(id, check)
     try {
-      return [await currentCheck.run(check, send, { [REPLAY_ID_HEADER]: id }), check.arrived]
+      return [await currentMiddlewareCheck.run(check, send, { [REPLAY_ID_HEADER]: id }), check.arrived]
     } finally {
-      this.#runningChecks.delete(id)
+      this.#runningMiddlewareChecks.delete(id)
       check.arrived = undefined // a timer that the middleware has started keeps `check`
     }
   }
@@ -64,10 +64,10 @@ export class ReplayedRequests {
     if (incoming.isMessage === true) return undefined
     const id = incoming.header(REPLAY_ID_HEADER) ?? findCheckWithoutHeader(incoming)?.id
     if (id === undefined) return undefined
-    const check = this.#runningChecks.get(id)
+    const check = this.#runningMiddlewareChecks.get(id)
     const headers = { 'cache-control': 'no-store' }
     if (check?.target !== pathOfUrl(incoming.target)) return { status: 409, headers }
-    incoming.context = currentCheck.run(undefined, () => new AsyncResource('TroupeRequest'))
+    incoming.context = currentMiddlewareCheck.run(undefined, () => new AsyncResource('TroupeRequest'))
     check.arrived = incoming
     return { status: 204, headers }
   }
@@ -77,18 +77,22 @@ export class ReplayedRequests {
     const id =
       typeof headers.get === 'function' ? headers.get(REPLAY_ID_HEADER) : Reflect.get(headers, REPLAY_ID_HEADER)
     return (
-      ((request as RequestWithCheck)?.[MIDDLEWARE_CHECK_KEY] ?? this.#runningChecks.get(id as string))?.isUpgrade ===
-      false
+      (
+        (request as RequestWithMiddlewareCheck)?.[MIDDLEWARE_CHECK_KEY] ??
+        this.#runningMiddlewareChecks.get(id as string)
+      )?.isUpgrade === false
     )
   }
 }
 
 function findCheckWithoutHeader(incoming: Incoming): MiddlewareCheck | undefined {
   const { carrier } = incoming
-  const ofCarrier = (carrier as RequestWithCheck)?.[MIDDLEWARE_CHECK_KEY]
+  const ofCarrier = (carrier as RequestWithMiddlewareCheck)?.[MIDDLEWARE_CHECK_KEY]
   if (ofCarrier !== undefined && incoming instanceof NodeIncoming) return ofCarrier
   // trust a node:http request's own tag over the async context, which a middleware's queue may swap with another's
-  const check = (carrier?.socket as { server?: unknown } | undefined)?.server ? ofCarrier : currentCheck.getStore()
+  const check = (carrier?.socket as { server?: unknown } | undefined)?.server
+    ? ofCarrier
+    : currentMiddlewareCheck.getStore()
   if (check === undefined || incoming.isLocal === true) return undefined
   // a GET for another exposed actor is the middleware's own request, not our copy. A POST may be our copy, redirected
   return incoming.method === 'POST' || `${pathOfUrl(incoming.target)}/`.startsWith(check.door) ? check : undefined

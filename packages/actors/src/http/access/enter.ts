@@ -13,7 +13,7 @@ import { Denied, notRun } from '../problem.ts'
 import type { AuthorizedRequest } from './access-control.ts'
 
 /** While a reply streams: how long a passed access check (`enter`) stays valid, and a value waits for the next one. */
-const ENTER_RECHECK_INTERVAL_MS = 250
+const ACCESS_RECHECK_INTERVAL_MS = 250
 
 interface EnterOptions {
   /** The replica that must run the access check (the door's `enter` handler), if not just any may. */
@@ -46,25 +46,25 @@ export async function enter(request: AuthorizedRequest, options: EnterOptions = 
   if (reply === false || reply === null) throw new Denied(403, 'forbidden', 'this is not for you')
 }
 /** True if an access check (a door's `enter` handler) failed by refusing, not because the actor did not answer. */
-export const isRefusalOfEnter = (error: unknown): boolean =>
+export const isRefusalByEnterHandler = (error: unknown): boolean =>
   error instanceof Denied || (error instanceof Error && error.cause instanceof TroupeError && error.cause.ran === 'yes')
 
 /**
  * Returns the access check (the door's `enter` handler) that a streamed reply awaits before each value. It rejects once
  * the caller is refused. It waits only briefly for a busy actor, whose turn may be the stream's producer.
  */
-export function createEnterRecheck(request: AuthorizedRequest, session: string | undefined): () => Promise<void> {
-  let dueAt = performance.now() + ENTER_RECHECK_INTERVAL_MS
+export function createAccessRecheck(request: AuthorizedRequest, session: string | undefined): () => Promise<void> {
+  let dueAt = performance.now() + ACCESS_RECHECK_INTERVAL_MS
   let isRefused = false
   const note = (error?: unknown): void => {
-    isRefused = isRefusalOfEnter(error)
-    dueAt = isRefused ? Infinity : performance.now() + ENTER_RECHECK_INTERVAL_MS
+    isRefused = isRefusalByEnterHandler(error)
+    dueAt = isRefused ? Infinity : performance.now() + ACCESS_RECHECK_INTERVAL_MS
   }
   return async () => {
     if (performance.now() >= dueAt) {
       dueAt = Infinity
       const verdict = enter(request, { session }).then(() => note(), note)
-      await within(ENTER_RECHECK_INTERVAL_MS, verdict)
+      await within(ACCESS_RECHECK_INTERVAL_MS, verdict)
     }
     if (isRefused) throw new Denied(403, 'forbidden', 'this is no longer for you', { ran: 'yes' })
   }

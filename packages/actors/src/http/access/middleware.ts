@@ -38,7 +38,7 @@ import { Limiter } from './limits.ts'
 /** The maximum number of calls for which one connection remembers that they have passed the middleware. */
 const MAX_PASSED = 1_000
 /** The maximum total length of the paths and tokens that one connection remembers as checked. */
-const MAX_CHECK_CACHE_CHARS = 2 ** 18
+const MAX_MIDDLEWARE_CACHE_CHARS = 2 ** 18
 /** How long a request with an unusually spelled path waits for its middleware check, which may be queued behind it. */
 const NON_CANONICAL_CHECK_TIMEOUT_MS = 2_000
 /** The Retry-After in seconds that a client gets, if the application's middleware answers 429 without one. */
@@ -62,7 +62,7 @@ export interface MiddlewareDeps {
 }
 
 /** A request that the middleware has let through. */
-interface PassedCheck {
+interface PassedMiddlewareCheck {
   readonly incoming: Incoming
   /** The values of `set-cookie` that the middleware has added to the response. */
   readonly cookies: readonly string[]
@@ -74,7 +74,7 @@ interface PassedCheck {
 export type MessageCheck = (method: 'GET' | 'POST', path: string, authorization?: string) => Promise<Incoming>
 
 /** How to send copies of one real request through the application's middleware, to check access. */
-interface ReplayRoute {
+interface MiddlewareReplayRoute {
   readonly send: SendReplayedRequest
   /** The path at which the application has mounted the gateway. */
   readonly mountPath: string
@@ -155,7 +155,7 @@ export class MiddlewareChecks {
     server: Server,
     upgrade: IncomingMessage,
     path: string,
-  ): Promise<PassedCheck & { check: MessageCheck }> {
+  ): Promise<PassedMiddlewareCheck & { check: MessageCheck }> {
     const send = createServerReplayer(server, upgrade.socket, upgrade.headers)
     const route = { send, mountPath: this.#deps.base, query: queryOfUrl(upgrade.url!) }
     const passed = await this.#replayThroughMiddleware(route, {
@@ -195,7 +195,7 @@ export class MiddlewareChecks {
   }
 
   /** How to send a request's copy through middleware: 'own' if there is no middleware, 'unknown' if unreachable. */
-  #replayRouteOf(incoming: Incoming): ReplayRoute | 'own' | 'unknown' {
+  #replayRouteOf(incoming: Incoming): MiddlewareReplayRoute | 'own' | 'unknown' {
     if (incoming.isLocal === true) return 'own'
     const carrier = nodeRequestOf(incoming)
     const server = (carrier?.socket as { server?: Server } | undefined)?.server
@@ -214,8 +214,8 @@ export class MiddlewareChecks {
     }
   }
 
-  #createMessageCheck(route: ReplayRoute): MessageCheck {
-    const passed = new Map<string, Promise<PassedCheck>>()
+  #createMessageCheck(route: MiddlewareReplayRoute): MessageCheck {
+    const passed = new Map<string, Promise<PassedMiddlewareCheck>>()
     let passedChars = 0
     // the caller is unknown before the middleware has run, so the whole connection gets the rate limit of one caller
     const limiter = new Limiter({ rate: this.#deps.rate })
@@ -241,7 +241,7 @@ export class MiddlewareChecks {
       if (outcome === undefined || !isKnown) limiter.countCall('connection', undefined)
       if (outcome === undefined) {
         passedChars += key.length
-        if (passed.size >= MAX_PASSED || passedChars > MAX_CHECK_CACHE_CHARS) {
+        if (passed.size >= MAX_PASSED || passedChars > MAX_MIDDLEWARE_CACHE_CHARS) {
           passed.clear()
           passedChars = key.length
         }
@@ -265,7 +265,7 @@ export class MiddlewareChecks {
     }
   }
 
-  async #replayThroughMiddleware(route: ReplayRoute, copy: ReplayedRequest): Promise<PassedCheck> {
+  async #replayThroughMiddleware(route: MiddlewareReplayRoute, copy: ReplayedRequest): Promise<PassedMiddlewareCheck> {
     const { method, path, query, headers, subject, isUpgrade = false } = copy
     if (!this.#deps.serves(path)) throw notFound()
     const queries = [query, route.query].filter(Boolean).join('&')

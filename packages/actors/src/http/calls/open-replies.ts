@@ -8,7 +8,7 @@ import { randomUUID } from 'node:crypto'
 import type { Identity } from '../../api/identity.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type CallerPredicate, dismissed } from '../access/dismissals.ts'
-import { createEnterRecheck } from '../access/enter.ts'
+import { createAccessRecheck } from '../access/enter.ts'
 import type { Limiter } from '../access/limits.ts'
 import type { Incoming } from '../incoming.ts'
 import { Denied, SESSION_HEADER } from '../problem.ts'
@@ -61,7 +61,7 @@ export class OpenReplies {
     }
     this.#byTicket.set(ticket, { stream, who, scope: scopeOf(request), isResumable })
     if (request.door.enter !== undefined)
-      stream.checkBeforeEachValue = createEnterRecheck(request, incoming.header(SESSION_HEADER))
+      stream.checkBeforeEachValue = createAccessRecheck(request, incoming.header(SESSION_HEADER))
     if (incoming.isLocal !== true) stream.watchReader()
   }
 

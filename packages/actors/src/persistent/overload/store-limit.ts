@@ -19,7 +19,7 @@ const DISTANT_STORE_ROUND_TRIP_MS = 100
 /**
  * A nearby store counts as distant once even its unloaded round trip takes this long, which queueing cannot explain.
  */
-const BECAME_DISTANT_ROUND_TRIP_MS = 275
+const STORE_BECAME_DISTANT_MS = 275
 /** The store's capacity is estimated from this many recent batches, each extrapolated by at most the factor below. */
 const RECENT_BATCH_COUNT = 8
 const MAX_LOAD_EXTRAPOLATION_FACTOR = 4
@@ -61,7 +61,7 @@ export class StoreLimit {
     this.#shortestMs = Math.min(this.#shortestMs, ms)
     this.#unloadedRoundTripMs = load === 1 || isFlat ? ms : Math.min(this.#unloadedRoundTripMs, ms)
     const isDistant =
-      this.#shortestMs >= DISTANT_STORE_ROUND_TRIP_MS || this.#unloadedRoundTripMs >= BECAME_DISTANT_ROUND_TRIP_MS
+      this.#shortestMs >= DISTANT_STORE_ROUND_TRIP_MS || this.#unloadedRoundTripMs >= STORE_BECAME_DISTANT_MS
     this.#safeLoad = isDistant ? this.#recordBatchAndEstimateSafeLoad(load, longestMs) : 0
     this.#load += WEIGHT * (load - this.#load)
     this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)

@@ -71,7 +71,7 @@ export function mutableCopy(value: unknown, refs: RefHooks): unknown {
 const END = Symbol('end')
 
 /** The contents of some values as a flat list, whose items change when the values' stored text does. */
-export class FlatContents {
+export class FlattenedStateContents {
   readonly #refs: RefHooks
   readonly #items: unknown[] = []
   #at = 0

@@ -9,7 +9,7 @@ import { plainOf } from '../../core/behaviors/definition.ts'
 import { InvalidCall, TurnEnded } from '../../core/errors.ts'
 import { decode } from '../../store/values.ts'
 import type { Activation } from '../activation.ts'
-import { FlatContents, freeze, mutableCopy } from './freeze.ts'
+import { FlattenedStateContents, freeze, mutableCopy } from './freeze.ts'
 
 const CHANGED_OUTSIDE_TURN_MESSAGE =
   'was changed outside a turn; await all work inside the handler, or let it call ctx.self.tell'
@@ -22,7 +22,7 @@ export class LateChanges {
   /** The last frozen state, the parts of it that cannot be frozen, and their contents for detecting changes. */
   #frozenState: unknown = undefined
   #unfrozenParts: object[] = []
-  #unfrozenContents: FlatContents | undefined = undefined
+  #unfrozenContents: FlattenedStateContents | undefined = undefined
   /** Set if code outside the current turn has read `ctx.state`, until the end of that microtask. */
   #stateReadOutsideTurn: { readonly state: unknown } | undefined = undefined
 
@@ -123,7 +123,7 @@ export class LateChanges {
   #updateContents(): boolean {
     const { behavior, cell, refs } = this.#activation
     if (this.#canFreezeState && this.#unfrozenParts.length === 0) return false
-    const contents = (this.#unfrozenContents ??= new FlatContents(refs))
+    const contents = (this.#unfrozenContents ??= new FlattenedStateContents(refs))
     try {
       return contents.update(this.#canFreezeState ? this.#unfrozenParts : [plainOf(behavior, cell.state)])
     } catch {

@@ -43,7 +43,7 @@ test.for(Object.entries(OWNED))(
 
 const BORROWED: Record<string, (codec: Codec) => Packed> = {
   borrow: codec => codec.borrow([1]),
-  borrowWire: codec => codec.borrowWire([1]),
+  encodeIntoReusedBuffer: codec => codec.encodeIntoReusedBuffer([1]),
   borrowShort: codec => codec.borrowShort([1])!,
   packInto: codec => codec.packInto([1], new Uint8Array(64), 0) as Packed,
   transcode: codec => codec.transcode(Uint8Array.of(0x91, 1), 0, 2),

@@ -13,8 +13,8 @@ export class CheckedCodec extends Codec {
   override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): BorrowedEncoding {
     return toExpiringEncoding(super.borrow(value, shares, apart, isStored))
   }
-  override borrowWire(value: unknown, isStored?: boolean): BorrowedEncoding {
-    return toExpiringEncoding(super.borrowWire(value, isStored))
+  override encodeIntoReusedBuffer(value: unknown, isStored?: boolean): BorrowedEncoding {
+    return toExpiringEncoding(super.encodeIntoReusedBuffer(value, isStored))
   }
   override borrowShort(list: readonly unknown[]): BorrowedEncoding | undefined {
     const short = super.borrowShort(list)

@@ -97,7 +97,7 @@ test.for([[], [''], ['length'], ['__proto__', 'a'], ['\ufeffa'], ['\0', 'length'
       expect(made.map(one => Object.entries(one))).toEqual(value.map(one => Object.entries(one)))
       expect(made[2]).toBe(made[0])
     }
-    const { bytes, start, end } = codec.borrowWire([bare], true)
+    const { bytes, start, end } = codec.encodeIntoReusedBuffer([bare], true)
     const stored = Array.from(bytes.subarray(start, end))
     const expected = codec.packWire([ordinary])
     expect(stored).toEqual(Array.from(expected.bytes.subarray(expected.start, expected.end)))

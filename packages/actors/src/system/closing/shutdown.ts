@@ -65,7 +65,7 @@ export class Shutdown {
   readonly #cutOff: CutOff[] = []
   /** Rejects the drains, upgrades and the leave that are under way. */
   readonly #onClose = new Set<() => void>()
-  #isLeave = false
+  #isLeavingCluster = false
   #handingOver: Promise<Drained> | undefined
   #leaving: Promise<Drained> | undefined
   #closing: Promise<void> | undefined
@@ -120,7 +120,7 @@ export class Shutdown {
   }
 
   async #leave(deadline: Deadline, messages: Ending['messages']): Promise<Drained> {
-    this.#isLeave = true
+    this.#isLeavingCluster = true
     let drained: Drained = { moved: 0, left: [] }
     try {
       if (this.cluster !== undefined) drained = await this.#handOver(deadline, deadline.at, messages)
@@ -213,7 +213,7 @@ export class Shutdown {
       onWorkCut,
       deadline,
       messages,
-      isPlainClose: this.cause === undefined && !this.#isLeave,
+      isDirectCloseCall: this.cause === undefined && !this.#isLeavingCluster,
       isIdleExit: this.cause === 'idle',
       // An idle process has no working goroutines to wait for when it exits, only ones that wait for input.
       finishesJobs: messages === 'handle' && this.cause !== 'idle' && !this.#core.closeStages.endsJobs,

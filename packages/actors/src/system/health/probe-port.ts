@@ -10,7 +10,7 @@ import type { Probe, SystemControl } from '../../inspect/probe/probe.ts'
 import { Endpoint } from '../../runtime/inspection/endpoint.ts'
 import type { SharedSystem } from '../../runtime/threads/shared-system.ts'
 import { rejectDeadlockedWaits } from '../../core/thread/waiting.ts'
-import { DEADLOCK_QUESTION, REST_QUESTION, restOf } from './deadlock.ts'
+import { REJECT_DEADLOCKED_WAITS_REQUEST, REST_QUESTION, restOf } from './deadlock.ts'
 import { IDLE_QUESTION, sentWhenIdle } from '../closing/idle-exit.ts'
 
 /** The name under which a thread passes on an event that it has recorded. Its data is `[event, data]`. */
@@ -43,7 +43,7 @@ export class ProbePort {
     }
     this.endpoint = new Endpoint(shared, String(core.platform.thread), async question => {
       if (question.name === REST_QUESTION) return await restOf(core, question.args === true)
-      if (question.name === DEADLOCK_QUESTION) return rejectDeadlockedWaits(core, String(question.args))
+      if (question.name === REJECT_DEADLOCKED_WAITS_REQUEST) return rejectDeadlockedWaits(core, String(question.args))
       if (question.name === IDLE_QUESTION) return sentWhenIdle(core)
       return question.name === 'ping' ? null : (await (this.#loading ??= load())).answer(question)
     })

@@ -49,9 +49,9 @@ export class Proxy extends TimerNode {
   readonly slots: SendSlots
   #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
-  #isTryReportScheduled = false
+  #isTryReceiveReportScheduled = false
   /** True if `tryReceive` could not reach a value on another node, and this thread has not waited for one since. */
-  #hasMissedValue = false
+  #hasTryReceiveMissedValue = false
   #isWatchingRoom = false
   #hasAbandoned = false
   #hasSentClose = false
@@ -67,7 +67,7 @@ export class Proxy extends TimerNode {
     this.key = entry.key
     this.overflow = entry.overflow
     this.entry = entry
-    const sealRing = (): number => channels.ensureRings().sealListedRing(entry, this.slots.gauge!)
+    const sealRing = (): number => channels.ensureRings().sealRingBufferAndCountValues(entry, this.slots.gauge!)
     this.slots = new SendSlots(entry, this.core.platform.gauges, sealRing)
     this.incarnation = channels.nextIncarnation()
   }
@@ -157,7 +157,7 @@ export class Proxy extends TimerNode {
   enter(wait: Wait): void {
     const { value } = wait
     this.await(wait)
-    this.#hasMissedValue &&= wait.sends
+    this.#hasTryReceiveMissedValue &&= wait.sends
     if (wait.sends) this.#post(frame.SEND, wait.ticket, packable(value), wait)
     else this.#post(frame.RECEIVE, wait.ticket, undefined, wait)
   }
@@ -217,17 +217,17 @@ export class Proxy extends TimerNode {
     if (this.readiness?.isReportedReady(CAN_RECEIVE) !== true) return NOTHING
     // The channel's owner does not report that a value has been taken, so forget its last report and await a new one.
     this.readiness.reset()
-    this.#hasMissedValue = !this.#hasMissedValue
-    if (!this.#hasMissedValue) throw valueUnreachableError(chan.id, 'node')
+    this.#hasTryReceiveMissedValue = !this.#hasTryReceiveMissedValue
+    if (!this.#hasTryReceiveMissedValue) throw valueUnreachableError(chan.id, 'node')
     this.core.channels.warnOnce(this.key, BLIND_POLL)
     return NOTHING
   }
   /** Tells the channel's owner that `tryReceive` has used the values in shared memory. More can be taken meanwhile. */
   reportTryReceive(): void {
-    if (this.#isTryReportScheduled) return
-    this.#isTryReportScheduled = true
+    if (this.#isTryReceiveReportScheduled) return
+    this.#isTryReceiveReportScheduled = true
     void Promise.resolve().then(() => {
-      this.#isTryReportScheduled = false
+      this.#isTryReceiveReportScheduled = false
       this.#lastMoveRequestAt = -Infinity
       if (this.entry.proxy === this) this.requestHome()
     })

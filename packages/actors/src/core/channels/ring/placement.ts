@@ -5,8 +5,8 @@ import { receivesBeforeMove, sendsBeforeMove } from '../placement.ts'
 import type { Ring } from './ring.ts'
 import { RECEIVERS, type Seats, SENDERS } from './seats.ts'
 
-type RingUse = { readonly ring: Ring; readonly seats: Seats }
-type HomeLocation = { readonly epoch: number; readonly homeThread: number }
+type RingBufferAndWaiters = { readonly ring: Ring; readonly seats: Seats }
+type ChannelOwnerLocation = { readonly epoch: number; readonly homeThread: number }
 
 /** Threads take turns on a ring in bursts. So beside others, a thread counts as alone only after a run this many times as long. */
 const BURST_FACTOR = 16
@@ -14,7 +14,10 @@ const BURST_FACTOR = 16
 const MIN_OWN_VALUES = 256
 
 /** True if this thread is the only receiver. The main thread is never lost, and keeps a channel that has had several. */
-export function shouldHomeMoveToReceiver({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
+export function shouldMoveChannelToReceiver(
+  { ring, seats }: RingBufferAndWaiters,
+  { epoch, homeThread }: ChannelOwnerLocation,
+): boolean {
   const needed = receivesBeforeMove(epoch % PRODUCED_EPOCH)
   if (ring.receivedInARow < needed) return false
   if (!seats.haveOthersTried(RECEIVERS) || ring.ownInARow >= MIN_OWN_VALUES) return true
@@ -23,16 +26,19 @@ export function shouldHomeMoveToReceiver({ ring, seats }: RingUse, { epoch, home
 }
 
 /** True if this thread alone has tried to receive, and has waited so many times, as it does on a quiet channel. */
-export function shouldHomeMoveToWaiter(
-  { seats }: RingUse,
-  { epoch, homeThread }: HomeLocation,
+export function shouldMoveChannelToWaiter(
+  { seats }: RingBufferAndWaiters,
+  { epoch, homeThread }: ChannelOwnerLocation,
   waits: number,
 ): boolean {
   return homeThread !== 0 && waits >= receivesBeforeMove(epoch % PRODUCED_EPOCH) && !seats.haveOthersTried(RECEIVERS)
 }
 
 /** True if this thread is the only sender, and several receive. The loss of a receiver then spares the channel. */
-export function shouldHomeMoveToSender({ ring, seats }: RingUse, { epoch, homeThread }: HomeLocation): boolean {
+export function shouldMoveChannelToSender(
+  { ring, seats }: RingBufferAndWaiters,
+  { epoch, homeThread }: ChannelOwnerLocation,
+): boolean {
   const needed = sendsBeforeMove(epoch % PRODUCED_EPOCH)
   if (ring.sentInARow < needed || !seats.haveReceiversAlternated) return false
   return !seats.haveOthersTried(SENDERS) || (homeThread !== 0 && ring.sentInARow >= BURST_FACTOR * needed)

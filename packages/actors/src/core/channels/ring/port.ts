@@ -20,7 +20,7 @@ import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALU
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
 import { log2 } from './arena.ts'
 import type { Scratch } from './encoding.ts'
-import { shouldHomeMoveToReceiver, shouldHomeMoveToSender, shouldHomeMoveToWaiter } from './placement.ts'
+import { shouldMoveChannelToReceiver, shouldMoveChannelToSender, shouldMoveChannelToWaiter } from './placement.ts'
 import type { Ring, RingOutcome, Takers } from './ring.ts'
 import type { RingHold, Rings } from './rings.ts'
 import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './seats.ts'
@@ -31,7 +31,7 @@ import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './s
  */
 const NAP_MS = 2
 /** How long a waiting sender or receiver sleeps while all other cores are busy, as each wake-up then displaces work. */
-const CROWDED_NAP_MS = 8
+const SLEEP_WHEN_CORES_BUSY_MS = 8
 /** That share, by side. Senders are woken earlier, so that they refill the buffer before its receivers run out. */
 const SHARE_TO_WAKE = [0.75, 0.5] as const
 const MIN_CAPACITY_FOR_NAPS = 16
@@ -178,11 +178,11 @@ export class Port implements ChannelAccess<Wait> {
   #checkSenderPlacement(): void {
     const { proxy } = this.#chan
     this.#sendsUntilCheck = SENDS_PER_PLACEMENT_CHECK
-    if (this.#isAttached() && proxy !== undefined && shouldHomeMoveToSender(this.hold, proxy.entry))
-      this.#requestHomeMove()
+    if (this.#isAttached() && proxy !== undefined && shouldMoveChannelToSender(this.hold, proxy.entry))
+      this.#requestChannelMove()
   }
   /** Returns false if the home stays for its backlog, as it does without a ring. Those values then outlive this thread. */
-  #requestHomeMove(): boolean {
+  #requestChannelMove(): boolean {
     if (this.ring.count > MAX_VALUES_TO_MOVE) return false
     this.#chan.proxy!.requestHome()
     return true
@@ -218,12 +218,12 @@ export class Port implements ChannelAccess<Wait> {
     const { proxy } = this.#chan
     this.#noteReceiver()
     if (proxy === undefined || ++this.#receiveWaits % WAITS_PER_PLACEMENT_CHECK !== 0) return
-    if (shouldHomeMoveToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestHomeMove()
+    if (shouldMoveChannelToWaiter(this.hold, proxy.entry, this.#receiveWaits)) this.#requestChannelMove()
   }
   /** A thread that polls gets the home. Its tries then stay exact if the ring is sealed, and outlive other workers. */
   #notePoll(): void {
     this.#chan.proxy!.slots.findGauge()?.notePollingPeer()
-    this.#requestHomeMove()
+    this.#requestChannelMove()
   }
   /**
    * Polls the ring for a moment, if this thread has just sent to another one, which may answer at once. That is several
@@ -246,7 +246,7 @@ export class Port implements ChannelAccess<Wait> {
     if (log2(receivedInARow) === this.#checkedDoublings || !this.#isAttached()) return
     this.#checkedDoublings = log2(receivedInARow)
     if (home !== undefined) return home.ringControl!.noteLocalUse(ownInARow)
-    if (shouldHomeMoveToReceiver(this.hold, proxy!.entry) && !this.#requestHomeMove()) this.#checkedDoublings = 0
+    if (shouldMoveChannelToReceiver(this.hold, proxy!.entry) && !this.#requestChannelMove()) this.#checkedDoublings = 0
   }
   /** True if a receiver should first let a sender on its thread fill the buffer, as other threads may run out of values. */
   shouldYieldToSender(): boolean {
@@ -294,7 +294,7 @@ export class Port implements ChannelAccess<Wait> {
     const outcome = mayClose ? this.ring.close() : 'sealed'
     if (outcome === 'sealed') this.#chan.requestHeapBuffer(mayClose ? 'sealed' : 'order')
     if (outcome === 'ok') this.settleBoth()
-    else if (outcome === 'sealed' || !mayBeClosed) this.#chan.accessViaHome().close(mayBeClosed)
+    else if (outcome === 'sealed' || !mayBeClosed) this.#chan.accessViaOwnerThread().close(mayBeClosed)
   }
 
   // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -305,7 +305,7 @@ export class Port implements ChannelAccess<Wait> {
     if (!queue.hasTried) this.#noteTry(queue)
     if (queue.held !== undefined) queue.held.add(wait)
     else if (this.#chan.countRemoteWaits(wait.sends) === 0) this.queue(wait, wait.sends)
-    else if (this.ring.available(wait.sends) === 0) this.#chan.accessViaHome().enter(wait)
+    else if (this.ring.available(wait.sends) === 0) this.#chan.accessViaOwnerThread().enter(wait)
     else (queue.held = new WaitQueue()).add(wait)
   }
   /** Queues the held waits, if the home has answered all waits before them. */
@@ -349,7 +349,7 @@ export class Port implements ChannelAccess<Wait> {
     if (!naps) return
     const { platform } = this.#core
     // A timer is due up to a millisecond late.
-    this.#checkBy(platform.now() + (platform.isCrowded?.() === true ? CROWDED_NAP_MS : NAP_MS) - 1)
+    this.#checkBy(platform.now() + (platform.isCrowded?.() === true ? SLEEP_WHEN_CORES_BUSY_MS : NAP_MS) - 1)
   }
   onRemoved(queue: PortQueue, waiter: Waiter): void {
     if (queue.side === RECEIVERS && waiter !== this.#taking) this.#seats.addTakers(-1)
@@ -360,7 +360,7 @@ export class Port implements ChannelAccess<Wait> {
   }
   /** Ends the use of the ring. Returns the waiters, which the seat goes on showing until the home has them all. */
   detach(): { receivers: Waiter[]; senders: Waiter[] } {
-    this.#chan.way = this.#chan.accessViaHome()
+    this.#chan.way = this.#chan.accessViaOwnerThread()
     if (this.#timer !== undefined) this.#core.timers.clear(this.#timer)
     const takeAll = (queue: PortQueue): Waiter[] => {
       if (queue.first !== undefined) this.#rings.parkedQueues--

@@ -11,8 +11,8 @@
 //   that cell's position.
 // - A receiver copies the value at HEAD, and then advances HEAD. If that fails, it drops the copy, which may be torn.
 // - A cell is filled again, and a block is freed, only after HEAD has passed its value.
-// - CLOSED, SEALED and GROWN are flags in the first free cell, so they compete with senders for it. No cell of the segment
-//   is filled after them. NEXT is set before GROWN.
+// - CLOSED, SEALED and HAS_NEXT_SEGMENT are flags in the first free cell, so they compete with senders for it.
+//   No cell of the segment is filled after them. NEXT is set before HAS_NEXT_SEGMENT.
 // - FROZEN in HEAD stops all receivers. The channel's home then takes the remaining values, and sets IS_EMPTIED.
 //
 // Memory ordering, by JavaScript's memory model. All words of the header and the cells are accessed with Atomics, and each
@@ -45,8 +45,8 @@ const CELLS_PER_LINE = 8
 const FROZEN = 1
 const CLOSED = 1
 const SEALED = 2
-const GROWN = 4
-const SEGMENT_END_FLAGS = CLOSED | SEALED | GROWN
+const HAS_NEXT_SEGMENT = 4
+const SEGMENT_END_FLAGS = CLOSED | SEALED | HAS_NEXT_SEGMENT
 /** When a channel's ring buffer grows, its new segment has this many times the slots of the previous one. */
 const SEGMENT_GROWTH_FACTOR = 4
 
@@ -186,7 +186,7 @@ export class Ring {
     this.#tailCell = cell[0]!
     this.#tailFlags = halves[CONTENT]! & SEGMENT_END_FLAGS
     this.#hasRoom = false
-    if (this.#tailFlags !== GROWN) return
+    if (this.#tailFlags !== HAS_NEXT_SEGMENT) return
     this.#tailSegment = back.next = new Segment(this.#arena, Atomics.load(this.#words, back.at + NEXT), tail)
     this.#findTail()
   }
@@ -209,7 +209,7 @@ export class Ring {
       if (Atomics.compareExchange(this.#words, at + NEXT, 0, next) !== 0) this.#arena.freeSlabRun(next, bytes)
     }
     cell[0] = this.#tailCell
-    this.#swapTail(halves[STAMP]!, halves[CONTENT]! | GROWN)
+    this.#swapTail(halves[STAMP]!, halves[CONTENT]! | HAS_NEXT_SEGMENT)
     return true
   }
 
@@ -327,7 +327,8 @@ export class Ring {
       const head = (front.base + word) | 0
       const lag = this.#loadCell(front, head)
       if (lag > 0) {
-        if ((halves[CONTENT]! & GROWN) === 0) return outcomeOf(halves[CONTENT]! & SEGMENT_END_FLAGS, 'blocked')
+        if ((halves[CONTENT]! & HAS_NEXT_SEGMENT) === 0)
+          return outcomeOf(halves[CONTENT]! & SEGMENT_END_FLAGS, 'blocked')
         this.#findTail()
         this.#headSegment = front.next!
         continue

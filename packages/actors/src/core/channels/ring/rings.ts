@@ -27,12 +27,12 @@ export type Requeued = [ticket: number, arrival: number][]
 export type RingLocation = readonly [address: number, owner: number]
 
 /** The key under which a channel's shared-memory ring is listed for other threads, and the ring's capacity. */
-export interface RingKeyAndCapacity {
+export interface RingBufferKeyAndCapacity {
   readonly key: ChannelKey
   readonly capacity: number
 }
 /** The part of a thread's record of a channel that the shared-memory rings use. */
-export interface RingEntry extends RingKeyAndCapacity {
+export interface RingBufferEntry extends RingBufferKeyAndCapacity {
   readonly homeThread: number
   readonly epoch: number
   readonly proxy: { closed: boolean } | undefined
@@ -94,7 +94,7 @@ export class Rings {
   // ── finding rings ───────────────────────────────────────────────────────────────────────────────────────────
 
   /** Creates a ring that no other thread knows yet. Returns undefined if the arena is full. */
-  create({ key, capacity }: RingKeyAndCapacity, cells: number): RingHold | undefined {
+  create({ key, capacity }: RingBufferKeyAndCapacity, cells: number): RingHold | undefined {
     const { thread, threads } = this.#core.platform
     const ring = Ring.create(this.arena, capacity, cells)
     const id = (this.#lastRingId = (this.#lastRingId % 0x7fff_ffff) + 1)
@@ -104,7 +104,7 @@ export class Rings {
     return undefined
   }
   /** Gives a channel a port to the ring that its gauge lists. Returns undefined if there is none that it can use. */
-  join(chan: Chan, entry: RingEntry, gauge: Gauge): Port | undefined {
+  join(chan: Chan, entry: RingBufferEntry, gauge: Gauge): Port | undefined {
     this.retireHoldOf(entry)
     entry.ringHold = this.withListedRing(entry, gauge, hold => {
       if (hold.ring.state !== 'sealed' && hold.seats.tryTake()) return hold
@@ -114,34 +114,39 @@ export class Rings {
     return entry.ringHold && (chan.way = new Port(chan, this, entry.ringHold))
   }
   /** Gives a home that has just arrived a port to its ring, in which this thread has had a seat before. */
-  rejoin(chan: Chan, entry: RingEntry, location: RingLocation): Port {
+  rejoin(chan: Chan, entry: RingBufferEntry, location: RingLocation): Port {
     const hold = this.#holdAt(entry, location)
     this.retireHoldOf(entry)
     hold.seats.tryTake()
     return (chan.way = new Port(chan, this, hold))
   }
-  #holdAt({ key, capacity }: RingKeyAndCapacity, [address, owner]: RingLocation): RingHold {
+  #holdAt({ key, capacity }: RingBufferKeyAndCapacity, [address, owner]: RingLocation): RingHold {
     const seats = new Seats(this.arena, address)
     return new RingHold(key, new Ring(this.arena, seats.ringAddress, capacity), seats, owner)
   }
   /** Seals the ring that a gauge lists, so that the gauge counts all slots. Returns the number of its values. */
-  sealListedRing(entry: RingEntry, gauge: Gauge): number {
+  sealRingBufferAndCountValues(entry: RingBufferEntry, gauge: Gauge): number {
     return this.withListedRing(entry, gauge, hold => (this.#seal(entry, hold) ? Infinity : hold.ring.count)) ?? 0
   }
   /** Returns true if the ring is closed, too. */
-  #seal(entry: RingEntry, { ring, seats }: RingHold): boolean {
-    if (ring.seal()) this.reportRingLeft(entry, seats.ringId, this.#core.platform.thread, [])
+  #seal(entry: RingBufferEntry, { ring, seats }: RingHold): boolean {
+    if (ring.seal()) this.reportThreadLeftRingBuffer(entry, seats.ringId, this.#core.platform.thread, [])
     return ring.isClosed && (entry.proxy!.closed = true)
   }
   /** Tells the home that `thread` has left a sealed ring. The notice takes the route of that thread's other frames. */
-  reportRingLeft({ key, homeThread }: RingEntry, ringId: number, thread: number, requeued: Requeued): void {
+  reportThreadLeftRingBuffer(
+    { key, homeThread }: RingBufferEntry,
+    ringId: number,
+    thread: number,
+    requeued: Requeued,
+  ): void {
     const { channels, peers, platform } = this.#core
     const isInProcess = homeThread >= 0 && homeThread < FIRST_REMOTE_THREAD && homeThread !== platform.thread
     if (isInProcess && !peers.hasLost(homeThread))
       channels.sendToPeer(homeThread, key, REQUEUED, ringId, thread, 0, requeued)
   }
   /** Calls `use` with the channel's shared-memory ring, if one is listed. Its memory stays valid during that call. */
-  withListedRing<T>(entry: RingKeyAndCapacity, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
+  withListedRing<T>(entry: RingBufferKeyAndCapacity, gauge: Gauge, use: (hold: RingHold) => T): T | undefined {
     const { arena } = this
     const { key } = entry
     const address = gauge.ringOf(key)
@@ -233,7 +238,7 @@ export class Rings {
     return ring.abandon()
   }
   /** Gives up the ring that this thread has joined, if any. Its channel may have been garbage collected. */
-  retireHoldOf(entry: RingEntry): void {
+  retireHoldOf(entry: RingBufferEntry): void {
     if (entry.ringHold !== undefined) this.retire(entry.ringHold)
     entry.ringHold = undefined
   }

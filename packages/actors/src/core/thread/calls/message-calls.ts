@@ -5,7 +5,7 @@ import { FLUSH } from '../../behaviors/built-in.ts'
 import type { TroupeError } from '../../errors.ts'
 import { type NumberedMessage, receiveNumbered } from '../../messaging/once.ts'
 import { waitForRoom } from '../../supervision/lifecycle.ts'
-import { breakCycle, advanceDeadlockProbes, type QueuedAsk, type ProbeStep } from '../../turns/crossed-asks.ts'
+import { breakCycle, advanceDeadlockProbes, type QueuedAsk, type DeadlockProbeStep } from '../../turns/crossed-asks.ts'
 import { queuePipedResult } from '../../turns/queues/end-notices.ts'
 import { pipeOf } from '../../turns/work/pipes.ts'
 import { byAll, byHub, type CallSchema, list, cellOf } from '../call-schemas.ts'
@@ -57,7 +57,7 @@ export const messageCalls = {
   ),
   probeCycle: byAll(
     [{ items: ['ref', 'number', 'number'] }, { items: ['ref', 'text', queuedAskSchema, list('text')] }],
-    (core, step: ProbeStep) => advanceDeadlockProbes(core, [step]),
+    (core, step: DeadlockProbeStep) => advanceDeadlockProbes(core, [step]),
   ),
   breakCycle: byAll([queuedAskSchema, list('text')], (core, call: [QueuedAsk, string[]]) => breakCycle(core, ...call)),
   backlog: byAll(['whole'], (core, [ms]: [number]) => core.shedder.backlog.extend(ms)),

@@ -181,7 +181,7 @@ export class CancellableAsk extends TimerNode implements Asker {
     const receiving = (this.#pendingReceive = result.then(end, () => end()))
   }
   /** Delays an ask's cancellation until its turn ends if that took a channel value, which would otherwise be lost. */
-  awaitTurnIfValueTaken(): Promise<AskCancelResult> | undefined {
+  delayCancelIfChannelWasRead(): Promise<AskCancelResult> | undefined {
     if (this.#takenChannelValues.length === 0 && this.#pendingReceive === undefined) return undefined
     const ended = new Promise<AskCancelResult>(resolve => (this.#onEnded = () => resolve('received')))
     // Another thread may already have completed the pending receive, so wait for its result.

@@ -66,7 +66,7 @@ export class Cancellations {
       if (this.#early.size > MAX_EARLY_CANCELLATIONS) this.#early.delete(this.#early.keys().next().value!)
       return takesReply && this.#channelValuesByAsk.has(key) && 'received'
     }
-    const received = takesReply ? ask.awaitTurnIfValueTaken() : undefined
+    const received = takesReply ? ask.delayCancelIfChannelWasRead() : undefined
     ask.cancel(isExpired || ask.until <= platform.now())
     // Until an actor has arrived, its move may be undone, and its old thread has a copy of the ask.
     return received ?? (ask.isDropped && ask.cell.status !== 'arriving')
