@@ -35,7 +35,7 @@ test.each<[string, (sim: Simulation) => Promise<unknown>]>([
   ['give that call a longer deadline', sim => start(sim).then(() => sim.close({ deadline: 2_000 }).catch(() => {}))],
   ["raise the handler's option deadline", work],
   ['its actor has stopped or restarted', async sim => (await work(sim)).tell.fail()],
-])('the warning about an interrupted ctx.shield advises: %s', (advice, cut) =>
+])('the warning about an interrupted ctx.shield names its cause or remedy: %s', (advice, cut) =>
   simulate(1, async sim => {
     const log: string[] = []
     sim.on('log', ({ text }) => log.push(text)).on('fault', () => {})

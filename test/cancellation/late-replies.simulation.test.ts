@@ -148,7 +148,7 @@ describe.for([thread(0), thread(1), node('b')])(
         expect(kept).toBeLessThan(ROUNDS - 5)
       },
     )
-    test('stops the producer, if the value is the receiver from produce() and the reply comes too late', () =>
+    test('stops the goroutine that feeds it, if it is a channel from produce() and the reply is too late', () =>
       simulateNodes(
         1,
         async cluster => {
@@ -184,7 +184,7 @@ test.for([thread(1), node('b', 1)])(
     ),
 )
 
-describe.for([thread(0), thread(1), node('b')])('after a late reply from %j', on => {
+describe.for([thread(0), thread(1), node('b')])('after a too late reply from %j', on => {
   const withDesk = (run: (sim: Simulation, orders: Channel<unknown>, ref: Ref<typeof desk>) => Promise<void>) =>
     simulateNodes(
       1,
@@ -212,7 +212,7 @@ describe.for([thread(0), thread(1), node('b')])('after a late reply from %j', on
       expect(await Array.fromAsync(orders)).toEqual(left)
     }),
   )
-  test('a stream that goes back to its channel can still be read', () =>
+  test('a stream that the handler took from a channel returns to that channel, and can still be read', () =>
     withDesk(async (sim, orders, ref) => {
       await ref.ask.addStream()
       await expect(ref.with({ deadline: 100 }).ask.next(['take', 'pause'])).rejects.toMatchObject({ code: 'expired' })

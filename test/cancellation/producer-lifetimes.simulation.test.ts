@@ -133,7 +133,7 @@ test("a producer among a service's arguments outlasts a failed run, and ends wit
     expect([notes, reports]).toEqual([[0, 1, 2, 'closed'], ['restart']])
   }))
 
-describe('when a service goroutine moves with its actor', () => {
+describe("when a long-running goroutine (kind: 'service') moves with its actor", () => {
   const moved = (body: (ctx: GoContext) => Promise<unknown>, forMs: number): Promise<void> =>
     staged(async sim => {
       const code = codeOf(ctx =>

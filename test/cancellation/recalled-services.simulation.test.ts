@@ -60,7 +60,7 @@ describe.for([0, 1])('with %i nodes', nodes => {
 
   describe.for(['SIGTERM', 'leave', 'close'] as const)('%s', way => {
     const end = (sim: Simulation): Promise<unknown> => (way === 'SIGTERM' ? sigterm(sim) : sim[way]())
-    test.for(['write', 'enqueue'] as const)('lets a stopping hook %s through a service goroutine', how =>
+    test.for(['write', 'enqueue'] as const)("a stopping hook can still %s to another actor's goroutine", how =>
       staged(async sim => {
         await sim.spawn(meter, { target: await spawnArchive(sim), how })
         await end(sim)

@@ -108,7 +108,7 @@ describe.for(PLACES)('a stopped goroutine on %o', on => {
       await to.with({ deadline: 500 }).ask.pause(0)
     }),
   )
-  test('sleeps and asks in a shield after a cancelled ask, or a task', () =>
+  test('can still sleep and ask inside ctx.shield after the stop has cancelled its wait for an ask or a task', () =>
     staged(async sim => {
       const tasks = [sim.go(tidy(await sim.spawn(worker)), { on }), sim.go(tidy(), { on })]
       await sim.sleep(500)

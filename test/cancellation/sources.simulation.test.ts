@@ -88,7 +88,7 @@ test('a producer goroutine whose channel drops values on overflow is stopped at 
     expect([starts, reports]).toEqual([2, []])
   }))
 
-test("a node's leave terminates a service goroutine that ignores its signal between two jobs", () =>
+test("a node's leave ends a long-running goroutine that ignores its abort signal between two jobs, losing none", () =>
   staged(async (sim, cluster) => {
     const jobs = sim.channel<number>({ capacity: JOBS.length })
     for (const job of JOBS) await jobs.send(job)

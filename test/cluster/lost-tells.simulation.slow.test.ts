@@ -87,7 +87,7 @@ test('a tell to a key that cannot be opened', async () => {
   })
 })
 
-test("tells beyond the limit of a group's proxy wait while the group does not answer, and arrive afterwards", async () => {
+test('over 65,536 tells to a replicated actor on a blocked node wait, and all arrive once it answers', async () => {
   await simulateNodes(
     1,
     async cluster => {

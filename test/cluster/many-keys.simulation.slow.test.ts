@@ -243,7 +243,7 @@ describe('keys that sleep', () => {
       expect((await at(1).ask.lateness())[0]).toBeLessThan(100)
     }))
 
-  test.for([2, 4])('a key keeps the leader that it elects as it wakes, so its timer is on time (seed %i)', seed =>
+  test.for([2, 4])('a replicated key woken by its timer fires it on time, with no second election (seed %i)', seed =>
     simulateWithDisks(seed, async cluster => {
       const a = cluster.system('a')
       const at = await open(a, { idle: 2_000 })

@@ -139,7 +139,7 @@ describe('the buttons of --serve', () => {
   })
 })
 
-describe('what no button does to --serve', () => {
+describe('faults that the buttons of the demo page cannot cause', () => {
   let browser: Browser
   let demo: ServedDemo
   let page: Page

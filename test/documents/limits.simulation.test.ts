@@ -31,7 +31,7 @@ test('a last send that is not awaited becomes a dead letter', () =>
     expect(letters).toMatchObject([{ method: 'send', reason: 'stopped' }])
   }))
 
-test('actors that ask each other from unrelated turns get AskCycle', () =>
+test('two actors whose handlers ask each other at the same time get an AskCycle error instead of a deadlock', () =>
   simulate(1, async sim => {
     sim.on('fault', () => {})
     const [a, b] = [await sim.spawn(peer), await sim.spawn(peer)]

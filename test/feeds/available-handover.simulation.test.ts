@@ -116,7 +116,7 @@ test.for(['join', 'leave'] as const)(
   change => expectNoLoss({ change, copies: 3, seed: 1, hasSharedSubscription: true }),
 )
 
-test('a subscriber gets the events of the next replica if the one that it follows is killed during a handover', () =>
+test('a subscriber misses no event of an available() actor if its old node is killed while a new one takes over', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -141,7 +141,7 @@ test.for(['plain', 'sharded', 'persistent', 'available'] as const)(
     ),
 )
 
-test('children that subscribe to their parent get the event of its started hook that awaits them, even with a shared subscription', () =>
+test('over 1,000 children that subscribe to their parent as they start all get the event that its started hook then emits', () =>
   simulate(
     1,
     async sim => {
@@ -174,7 +174,7 @@ test('a turn that subscribes ends although the publisher is unreachable, and the
     { nodes: 3, threads: 0 },
   ))
 
-test('waits for several unreachable publishers do not add up in one actor, and its later turns await confirmation again', () =>
+test('an actor that subscribes to several unreachable publishers is delayed once, and later subscriptions wait for confirmation again', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -59,7 +59,7 @@ async function fateOf(sim: Simulation): Promise<string> {
   return fate
 }
 
-test.for(CASES)('a blocked thread with %s is %s', async ([, fate, setUp]) => {
+test.for(CASES)("the watchdog's verdict on a blocked thread that hosts %s is: %s", async ([, fate, setUp]) => {
   let found: string | undefined
   const run = async (sim: Simulation): Promise<void> => {
     found = await setUp(sim).then(() => fateOf(sim))

@@ -101,7 +101,7 @@ test('a timeout restarts an actor whose state cannot be copied, runs `stopping` 
     expect(new Set(decisions)).toEqual(new Set(['restart']))
   }))
 
-test('a move and a drain that wait for a turn continue with a copy of the state after the turn times out', () =>
+test('a move or a stop that waits for a slow handler completes with the state intact once the handler times out', () =>
   staged(async () => {
     const ref = await sim.spawn(notebook, undefined, { on: thread(0) })
     ref.tell.add('first')

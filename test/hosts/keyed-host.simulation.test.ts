@@ -80,7 +80,7 @@ test('a keyedHost call with an idempotency key that is running while its node le
     for (const replies of [...(await first), ...(await addAll())]) expect(replies).toEqual(counts)
   }))
 
-test('the options of a keyedHost reach every thread, and a router returns to its node when that node is back', () =>
+test("a keyedHost's options apply on every thread, and keys placed on a node return to it when it rejoins", () =>
   simulateNodes(4, async cluster => {
     const host = regional(counter, 'rooms', { regions: { eu: node('a'), us: node('b') }, init: 10 })
     const rooms = await cluster.system('c').spawn(host)
@@ -91,7 +91,7 @@ test('the options of a keyedHost reach every thread, and a router returns to its
     expect([await rooms.at('eu/1').ask.add(), await rooms.at('eu/1').ask.where()]).toEqual([12, 'a/1'])
   }))
 
-test("once a keyedHost's routers are known, a send goes straight to the router that routerOf names, bypassing the proxy", () =>
+test('a call to a key of a keyedHost goes straight to the router actor that routerOf names, without a detour', () =>
   simulate(1, async system => {
     const routed: string[] = []
     const byLength = keyedHost(import.meta, {
@@ -107,7 +107,7 @@ test("once a keyedHost's routers are known, a send goes straight to the router t
     expect(await Promise.all(replies)).toEqual([2, 2, 2])
   }))
 
-test("a call that a keyedHost does not admit fails with ran: 'no', or is a dead letter", () =>
+test("an ask that a keyedHost refuses fails as not run (ran: 'no'), and such a tell becomes a dead letter", () =>
   simulate(1, async system => {
     const letters: unknown[] = []
     system.on('deadLetter', letter => void letters.push(letter))

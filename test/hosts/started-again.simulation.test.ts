@@ -86,7 +86,7 @@ test.for(['plain', 'persistent'])('a join and a leave duplicate no timer or subs
   ),
 )
 
-test('an upgrade duplicates no timer of an available or a replicated actor', () =>
+test('an upgrade duplicates no timer of an available() or a replicated() actor', () =>
   simulate(1, async sim => {
     const refs = [
       await sim.spawn(available(mergingMeter, { durable: false })),
@@ -179,7 +179,7 @@ test('a timer that the started hook sets again with other arguments does not rep
     expect(await timersOf(sim, ref)).toEqual([2])
   }))
 
-test('at the first start, a timer that the handler of a piped result sets replaces no timer of the started hook', () =>
+test('a timer set by the handler of a ctx.pipe result does not replace an equal timer of the started hook', () =>
   simulate(1, async sim => {
     const ref = await sim.spawn(meter, { plan: 'after, and a pipe that sets an equal one' })
     await sim.sleep(31_000)

@@ -171,7 +171,7 @@ describe.each(Object.entries(frameworks))('%s', (framework, mount) => {
     ['key-middleware', 401],
     ['allow', 403],
     ['enter', 403],
-  ])('the guard %s keeps a refused caller from each read, call, upload and feed of a door', async (guard, status) => {
+  ])("the access check '%s' keeps a refused caller from all reads, calls, uploads and feeds", async (guard, status) => {
     const api = await open()
     const ann = client<any>(api, { headers: () => ({ cookie: 'ann' }), problem: () => {} }) as any
     // a member follows the room throughout, so the gateway holds a shared live answer and recent events
@@ -184,7 +184,7 @@ describe.each(Object.entries(frameworks))('%s', (framework, mount) => {
   test.each([
     ['run-middleware', 401],
     ['run-allow', 403],
-  ])('the guard %s keeps a refused caller from sending signals to a workflow', async (guard, status) => {
+  ])("the access check '%s' keeps a refused caller from sending signals to a workflow", async (guard, status) => {
     expect(await wrongWays(waysToRun, await open(), guard, status)).toEqual([])
     // three ways in two spellings, all of ann's
     expect(await approvals.at(key(guard)).ask.status()).toMatchObject({ signals: 6 })
@@ -246,13 +246,13 @@ test.each(['isMember', 'member'] as const)(
   },
 )
 
-test('the types refuse an enter check that returns undefined for a non-member', () => {
+test('an HTTP access check (enter) that returns undefined for a non-member is a type error', () => {
   // @ts-expect-error -- undefined admits
   door(rooms, { allow: user, enter: 'lookUp' })
   expect(door(rooms, { allow: user, enter: 'member' })).toBeDefined()
 })
 
-test('when enter refuses a call, the log suggests a second door for public handlers', async () => {
+test('when the access check (enter) refuses a call, the log suggests exposing public handlers separately', async () => {
   await openRooms(rooms).post('room/hint/say', { cookie: 'bob' })
   await expect.poll(() => logged.join()).toMatch(/'admit' has refused a call of 'say'.*second door/)
 })
@@ -289,7 +289,7 @@ test('an HTTP call with an actor key that no store can hold gets a 400, and star
   expect(await Promise.all(statuses)).toEqual([400, 400, 200])
 })
 
-test('a caller who loses access while the body of a call is still arriving is refused by the enter check', async () => {
+test('a caller who loses access while the body of an HTTP call is still arriving gets a 403', async () => {
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
   const writer = writable.getWriter()
   const response = openRooms(rooms).post('room/slow/say', { cookie: 'ann', ...JSON_TYPE }, readable)
@@ -300,7 +300,7 @@ test('a caller who loses access while the body of a call is still arriving is re
   expect((await response).status).toBe(403)
 })
 
-test("a call that the door's enter check refuses creates no key in the store", async () => {
+test('an HTTP call that the access check (enter) refuses creates no key in the store', async () => {
   const group = await system.spawn(sharded(persistent(room), { name: 'unknown rooms', shards: 1 }))
   const { post } = openRooms(group)
   expect((await post('room/new/say', { cookie: 'bob', 'idempotency-key': 'k' })).status).toBe(403)
@@ -310,7 +310,7 @@ test("a call that the door's enter check refuses creates no key in the store", a
 
 // ── what leaves the server ────────────────────────────────────────────────────────────────────────────────────────
 
-test("a workflow's door never reveals a step's internal error, and passes a declared refusal on", async () => {
+test("a workflow's HTTP API never reveals a step's internal error, and passes a declared refusal on", async () => {
   const payments = await system.spawn(sharded(payment, { shards: 1 }))
   const { runs } = client(
     gateway(system, {

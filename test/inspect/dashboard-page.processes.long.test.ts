@@ -363,7 +363,7 @@ describe('actions', () => {
     await page.getByRole('definition').getByRole('link', { name: 'c', exact: true }).waitFor()
   })
 
-  test('move a key that has work under way', async () => {
+  test("the dashboard's Move action moves a busy sharded key to the chosen node, and shows it there", async () => {
     const key = (await cluster.systems.a.spawn(sharded(packer, { shards: 1 }))).at('box')
     await key.ask.pack(0)
     const page = await open()

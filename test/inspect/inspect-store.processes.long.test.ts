@@ -101,7 +101,7 @@ describe.skipIf(!hasPostgres)('with PostgreSQL', () => {
     expect(await links()).toMatchObject([1, 2].map(() => ({ kind: 'store', up: true, lastError: null })))
   })
 
-  test('a backup has the database', async () => {
+  test("an operator's backup includes the database's contents, as a SQLite file", async () => {
     const { message } = await inspector.act('backup', { folder: join(folder, 'backup') })
     expect(message).not.toContain('lacks')
     expect(existsSync(join(folder, 'backup', 'store.sqlite'))).toBe(true)

@@ -22,7 +22,7 @@ const HANGS: Record<string, (ref: Ref<typeof clerk>) => unknown> = {
   'a tell before others': ref => [ref.tell.hang(), ref.tell.add()],
 }
 
-describe.each(Object.keys(HANGS))('with %s that hangs', how => {
+describe.each(Object.keys(HANGS))('when the handler of %s hangs', how => {
   async function terminate(sim: Simulation, ref: Ref<typeof clerk>): Promise<void> {
     for (const event of ['log', 'deadLetter', 'fault'] as const) sim.on(event, () => {})
     await sim.leaveOnSignal({ deadline: 8_000 })

@@ -206,7 +206,7 @@ describe('a tell that is being handled at shutdown', () => {
   test.each([
     [11_000, 0, [0]],
     [25_000, 1, []],
-  ])('and takes %i ms lets SIGTERM exit with %i', (ms, code, handled) =>
+  ])('after SIGTERM, a handler that takes %i ms makes the process exit with code %i', (ms, code, handled) =>
     simulate(22, async sim => {
       warningsOf(sim)
       await sim.leaveOnSignal()
@@ -215,7 +215,7 @@ describe('a tell that is being handled at shutdown', () => {
       expect([await sim.sigterm(), done]).toEqual([code, handled])
     }),
   )
-  test('gets half of the deadline of a close', () =>
+  test('may run for half of the deadline that close() is given', () =>
     simulate(23, async sim => {
       ;(await sim.spawn(worker)).tell.work(0, 25_000)
       await sim.sleep(100)
@@ -228,7 +228,7 @@ describe.each(['in memory', 'persistent'])('the backlog of a sharded key that is
   const keyOf = async (sim: Simulation): Promise<Ref<typeof lingering>> =>
     (await sim.spawn(kind === 'persistent' ? sharded(persistent(lingering)) : sharded(lingering))).at('a')
 
-  test.each([20, 1])('is handled in a close, although the actor stops itself after each %i', every =>
+  test.each([20, 1])('is handled in a close, though the actor stops itself every %i messages', every =>
     simulate(24, async sim => {
       const key = await keyOf(sim)
       for (const n of upTo(140)) key.tell[n % every === 0 ? 'quit' : 'work'](n)
@@ -274,7 +274,7 @@ describe('a message from before a close that stays unhandled', () => {
   test.each([
     [{ drain: false }, 0],
     [{ deadline: 0 }, 1],
-  ])('is no error with %o', (options, lines) =>
+  ])('does not make close(%o) reject', (options, lines) =>
     simulate(8, async sim => {
       const warnings = warningsOf(sim)
       upTo(100).forEach(sendTo(await sim.spawn(worker)))
@@ -297,7 +297,7 @@ test('closing an idle system takes almost no time', () =>
     { latency: 0.05 },
   ))
 
-test('a close waits only a second for a service that ignores its signal', () =>
+test('close() waits only a second for a long-running goroutine that ignores its abort signal', () =>
   simulate(20, async sim => {
     warningsOf(sim)
     await (await sim.spawn(worker)).ask.serve()
@@ -362,7 +362,7 @@ describe('ref.stop()', () => {
       await ref.stop()
       expect(done).toEqual(upTo(80))
     }))
-  test('refuses later messages from outside actors', () =>
+  test('handles the messages sent before it, and fails a later ask with the code stopped', () =>
     simulate(13, async sim => {
       warningsOf(sim)
       const ref = await sim.spawn(worker)
@@ -407,7 +407,7 @@ describe('ctx.stop()', () => {
       else ref.tell.work(n, 5)
     }
   }
-  test.each(KEYS)('of %s during its stop() loses no message, and that stop waits for the earlier ones', host =>
+  test.each(KEYS)('of %s during a ref.stop() loses no message, and ref.stop() awaits earlier ones', host =>
     simulate(22, async sim => {
       const ref = await HOSTS[host]!(sim)
       tellBacklog(ref, upTo(40))

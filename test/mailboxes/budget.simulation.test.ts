@@ -77,7 +77,7 @@ describe.each<[string, (sim: Simulation) => Promise<Sink[]>]>([
     },
   ],
 ])("one actor's backlog does not cause refused tells to the other %s", (_who, spawn) => {
-  test.each([0, 100])('after a loop that pauses for %i ms', ms =>
+  test.each([0, 100])('also if the flooding sender pauses for %i ms at times', ms =>
     run(async sim => {
       const [hot, idle] = (await spawn(sim)) as [Sink, Sink]
       await idle.ask.tally()
@@ -327,7 +327,7 @@ describe('in a small heap', () => {
       expect(await tally).toEqual({ taken: 3_000, inOrder: true })
     }))
 
-  test('tells to an available key that is stopping all reach its next actor', () =>
+  test("tells to a stopping key of an available() group all reach the key's next actor", () =>
     withSmallHeap(async sim => {
       const key = (await sim.spawn(sharded(available(views, { durable: false })))).at('key')
       await key.ask.take(0)
@@ -361,7 +361,7 @@ test.each(['leastBusy', 'roundRobin'] as const)(
     }),
 )
 
-test("a subscriber that shares its thread's subscription misses no event when it moves", () =>
+test('an actor that moves misses no event, even if it shared one subscription with 1,000 actors of its thread', () =>
   simulate(
     1,
     async sim => {

@@ -24,10 +24,10 @@ const items = new Map([
 describe.skipIf((await missing()) !== undefined).each([
   { version: '0.1.0', commit: V0_1_0 },
   { version: '0.8.0', commit: V0_8_0 },
-])('data of $version', ({ version, commit }) => {
+])("replicated actors' data written by release $version", ({ version, commit }) => {
   let released: Promise<string> | undefined
 
-  test.each(['close', 'kill'])('after a %s', async end => {
+  test.each(['close', 'kill'])('can be imported into persistent actors after a %s', async end => {
     const programs = await (released ??= checkOut(join(root, version), commit))
     const [oldDir, newDir] = [join(root, version, `old-${end}`), join(root, version, `new-${end}`)]
     const startedAt = Date.now()

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
 import { checkOut, missing, programs, PREVIOUS } from './releases.ts'
 
-test('a service goroutine, or one without a kind, moves with its actor from the previous release to this one, and back', async ({
+test('a goroutine of kind service, or of no kind, moves with its actor from the previous release to this one, and back', async ({
   skip,
 }) => {
   const why = await missing()

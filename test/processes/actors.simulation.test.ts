@@ -49,7 +49,7 @@ async function twins(processes: Processes) {
   return [a, b] as const
 }
 
-describe('a lone process', () => {
+describe('the only process that uses a store', () => {
   test('starts at once, locks nothing, and warns of nothing', () =>
     withProcesses(async processes => {
       const requests = processes.lockRequestsIn(5_000)

@@ -74,7 +74,7 @@ test.each([0, 1])(
     }),
 )
 
-test.each([0, 3_000])('a process that only reads notices that its commits are lost, after an outage of %i ms', ms =>
+test.each([0, 3_000])('a process that only reads notices a restore of an older backup (outage: %i ms)', ms =>
   withProcesses(async processes => {
     const server = processes.start(2).on('storeRewound', () => {})
     const tallies = await server.spawn(sharded(persistent(tally), { shards: 4 }))

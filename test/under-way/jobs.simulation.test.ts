@@ -86,7 +86,7 @@ describe.each(Object.entries(PLACES))('in %s', (_, place) => {
   })
   test('leave() without time logs nothing about an idle goroutine', () =>
     place(async sim => expect((await endDuring(sim, [], () => sim.leave({ deadline: 0 }))).logs).toEqual([])))
-  test('close({ drain: false }) does not wait for a job', () =>
+  test('close({ drain: false }) returns at once, without waiting for a running job', () =>
     place(async sim =>
       expect((await endDuring(sim, [HOUR_MS], () => sim.close({ drain: false }))).ms).toBeLessThan(500),
     ))

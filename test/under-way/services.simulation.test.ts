@@ -227,7 +227,7 @@ test.for(Object.entries(DISTURBANCES))(
   },
 )
 
-test("a node's leave reports a service goroutine that ignores its signal", () =>
+test("a node's leave logs a warning about a long-running goroutine that ignores its abort signal", () =>
   staged(1, async stage => {
     const ref = await spawnWorker(stage, { style: 'ignores its signal' })
     await stage.a.sleep(330)
@@ -238,7 +238,7 @@ test("a node's leave reports a service goroutine that ignores its signal", () =>
     expect([starts, mostRunning, done.at(-1)]).toEqual([2, 1, JOBS - 1])
   }))
 
-test('a job goroutine runs once across moves, and the task of each start gets its result, even with large arguments', () =>
+test("a goroutine of kind 'job' runs once while its actor moves, and the actor gets its result on each node", () =>
   staged(1, async stage => {
     const extra = [new Map([[1, new Date(0)]]), new Uint8Array(3), 'x'.repeat(5_000)]
     const ref = await spawnWorker(stage, { style: 'ignores its signal', kind: 'job', pipesResult: true, extra })
@@ -259,7 +259,7 @@ test("after a move, stopping the new task or the actor also ends the goroutine's
     })
 })
 
-test('a service goroutine that the stopping hook tells to return is started again', () =>
+test('a long-running goroutine that the stopping hook ends before a move starts again on the new node', () =>
   staged(1, async ({ a, reports }) => {
     const ref = await a.spawn(dismissing, a.channel<void>({ capacity: 1 }), { on: node('b') })
     await ref.move(node('c'))

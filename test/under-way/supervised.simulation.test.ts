@@ -222,7 +222,7 @@ test("a job goroutine that completes although a node's leave has interrupted it 
     expect([completed, reports.splice(0)]).toEqual([1, [expect.stringContaining('was cut')]])
   }))
 
-test("a service goroutine starts again if it returns because its worker has ended for a node's leave", () =>
+test("a long-running goroutine starts again if it returned only because a node's leave ended its child goroutine", () =>
   staged(async ({ a, cluster, spawn }) => {
     const starter: Body = ctx => ctx.go(call(poll)).done
     await spawn(ctx => ctx.go(call(starter), SERVICE))
@@ -489,7 +489,7 @@ test('a persistent turn that is rolled back stops the goroutine that it has star
     expect([running, reports.splice(0)]).toEqual([1, ['resume: Error: bug']])
   }))
 
-test.for([0, 1])('upgrades give a service goroutine new code without losing a job, on thread %i', on =>
+test.for([0, 1])('upgrades give an endless goroutine new code without losing a job, on thread %i', on =>
   staged(async ({ a }) => {
     const urlOf = (version: number): URL => new URL(`./versions.ts?copy=named${on}&version=${version}`, import.meta.url)
     const { waitingWorker } = (await import(urlOf(1).href)) as typeof Versions

@@ -238,7 +238,7 @@ describe('the crash test of a workflow fails', () => {
     expect((await crashTest(guarded, { setup: started => void (sim = started) })).status).toBe('done')
   })
 
-  test('for each clock and random number that is not replayed, with its line', async () => {
+  test('for each read of a clock or random source that a replay cannot repeat, naming its line', async () => {
     const group = groupOf(async ctx => {
       const reads: unknown[] = [Date.now(), new Date(), Math.random(), crypto.randomUUID()]
       await ctx.step('first', () => Date.now())

@@ -56,7 +56,7 @@ describe('a workflow key that has been used', () => {
       expect([await ask.run({ total: 30, who: 'ann' }), await ask.start('bob')]).toEqual(['ann', false])
     }))
 
-  test('refuses a parent with another input, also in its retry, and serves the others', () =>
+  test('refuses a parent workflow that passes another input, also on retry, and serves those with the same input', () =>
     inWorld(async ({ run }) => {
       deployed.part = (ctx, who) => ctx.sleep(2_000).then(() => who)
       deployed.job = (ctx, who) => ctx.child(part, who, { key: 'shared' })
@@ -104,7 +104,7 @@ test('the pages of a search for failed workflow runs together hold all of them',
     expect([first.items.length, second.items.length, second.next]).toEqual([100, 10, undefined])
   }))
 
-describe('a retry that would skip a compensated step', () => {
+describe('a retry of a workflow run that would skip a step whose effect was already undone', () => {
   const order = (pay: (ctx: Ctx) => Promise<unknown>) => async (ctx: Ctx) => {
     await ctx.step('hold', () => {})
     await pay(ctx).catch((error: unknown) => ctx.step('release', () => {}).then(() => Promise.reject(error)))
@@ -121,7 +121,7 @@ describe('a retry that would skip a compensated step', () => {
       await run().ask.result()
     }))
 
-  test('makes a child stuck, until its own retry is forced', () =>
+  test('leaves a child workflow stuck until the child is retried with force', () =>
     inWorld(async ({ run, reach }) => {
       const code = (pay: typeof succeed) => (ctx: Ctx) =>
         ctx.key === 'child' ? order(pay)(ctx) : ctx.child(job, undefined, { key: 'child' })

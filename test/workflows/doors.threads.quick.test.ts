@@ -67,7 +67,7 @@ test('a door refuses a wrong input, signal or value, and shows no results of ste
   expect(await ask.signal('note', 'a note')).toBe(true)
 })
 
-test('a door on a workflow accepts only the signals that it lists', async () => {
+test('a workflow served over HTTP accepts only the signals that are listed for it', async () => {
   const { ask } = client(
     gateway(system, { mine: door(refunds, { calls: ['start', 'signal'], signals: ['note'], allow: anyone }) }),
   ).mine.at('own')
@@ -77,7 +77,7 @@ test('a door on a workflow accepts only the signals that it lists', async () => 
   expect(await refunds.at('own').ask.status()).toMatchObject({ signals: 1 })
 })
 
-test('a door on a workflow is refused unless it names signals that exist', () => {
+test('serving a workflow over HTTP is refused unless the signals listed for it exist', () => {
   // @ts-expect-error -- signals is missing
   expect(() => door(refunds, { calls: ['signal'], allow: anyone })).toThrow(/signals: \[.*has approved, note/)
   // @ts-expect-error -- also on one run, and without checks
@@ -87,7 +87,7 @@ test('a door on a workflow is refused unless it names signals that exist', () =>
   expect(() => door(refunds, { calls: ['start'], signals: ['note'], allow: anyone })).toThrow(/'signal' in its calls/)
 })
 
-test('a door on a sharded group is refused unless it allows anyone, or says which keys its callers may reach', () => {
+test('serving a sharded group over HTTP needs a rule for which keys callers may reach, or allow: anyone', () => {
   const user = identity<string>('user')
   const wayOut = /key: user.key.*enter:.*allKeys: true/
   // @ts-expect-error -- each user would reach every run

@@ -234,7 +234,7 @@ test('a step that only reads before it is refused is no problem', () =>
     expect((await twoAttempts(world, 'throw', nothing, next, { undo })).result).toBe('closed')
   }))
 
-test('a workflow run that is stuck at a refused step is undone once the step has undoRefused', () =>
+test('a workflow run stuck at a step that refused after an effect undoes it once the step sets undoRefused', () =>
   inWorld(async world => {
     const work: Work = step =>
       at(step, 'a')

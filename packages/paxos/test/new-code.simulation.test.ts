@@ -484,7 +484,7 @@ describe.each([1, 3])(
       return group
     }
 
-    test('refuses asks, and holds tells and timers, until a spawn brings the init', () => {
+    test('refuses asks, and holds tells and timers, until it is spawned again with its init argument', () => {
       const group = closed(BEFORE)
       group.start(AFTER)
       expect(() => group.ask('charge')).toThrow(refusal(/lacks state.fees.* Spawn it again with its init/))
@@ -509,7 +509,7 @@ describe.each([1, 3])(
       }
       expect(() => group.ask('charge')).toThrow(/calls of the old code are unfinished. Start that code/)
     })
-    test('does not wait for the init if no field is new', () => {
+    test('answers without being spawned again if the code has added no field after all', () => {
       const code = bank({}, { state: ({ isGold }: Init) => ({ balance: 0, ...(isGold && { perks: [] }) }) })
       const group = closed(code)
       group.start(code)

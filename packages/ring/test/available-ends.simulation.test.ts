@@ -54,7 +54,7 @@ test.for([1, 2])(
       simulated,
     ),
 )
-test('the stop of an available key waits for its backlog on the node that served it before a join', () =>
+test('stopping a key of an available() group waits for its queued messages on the node that had it before a join', () =>
   simulateNodes(
     3,
     async cluster => {
@@ -74,7 +74,7 @@ test('the stop of an available key waits for its backlog on the node that served
     },
     simulated,
   ))
-test("a second stop of an available key takes effect after all earlier tells, even more than fit its host's buffer", () =>
+test('a second stop() of a key of an available() group waits for all earlier tells, even 1,500 of them', () =>
   simulateNodes(
     4,
     async cluster => {

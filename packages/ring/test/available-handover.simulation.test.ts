@@ -31,7 +31,7 @@ const tally = behavior(import.meta, {
   handlers: { hear: (ctx, id: string) => void ctx.state.heard.push(id), heard: ctx => ctx.state.heard },
 })
 
-test.for([1, 3])('a subscriber of an available actor gets each event once while nodes join, with %d copies', copies =>
+test.for([1, 3])('a subscriber of an available() actor gets each event once while nodes join, with %d copies', copies =>
   simulateNodes(
     2,
     async cluster => {
@@ -62,7 +62,7 @@ test.for([1, 3])('a subscriber of an available actor gets each event once while 
   ),
 )
 
-test('the timers that handlers of an available actor have set keep running when nodes join and leave', () =>
+test('the timers that handlers of an available() actor have set keep running when nodes join and leave', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -107,7 +107,7 @@ describe.each([
     }
   })
 
-  test('timers set in the started hook keep no key awake, not even one whose turns never pause', async () => {
+  test("timers set in the started hook do not prevent a key's idle stop, even if they keep it busy", async () => {
     startsTimers = true
     onTestFinished(() => void (startsTimers = false))
     expect(await lifetime(kind, 1, ref => ref.ask.notes())).toBeLessThan(WORK)

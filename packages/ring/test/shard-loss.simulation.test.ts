@@ -129,7 +129,7 @@ test('shardLost is emitted for a lost thread without a cluster, also through a w
     { threads: 1 },
   ))
 
-test('a shard with checkpoints still emits shardLost for a lost node if its own thread is then lost too', () =>
+test('shardLost is emitted for the shards of a killed node, even if the thread that takes them over is lost too', () =>
   simulateNodes(
     1,
     async cluster => {

@@ -75,7 +75,7 @@ describe.each(['a', 'b'])('a streamed reply from node %s', name => {
       await ref.stop()
       expect(await got).toEqual([0, 0, 'done'])
     }))
-  test('fails when its producer throws, and continues with a second producer', () =>
+  test('fails when the goroutine that fills it throws, and goes on when a second goroutine takes over', () =>
     staged(async sim => {
       const ref = await sim.spawn(source, undefined, { on: node(name) })
       const rows = await ref.ask.rows('throws')

@@ -27,7 +27,7 @@ function countCopiedValues(capacity: number): () => number {
   }
 }
 
-describe('the work for a value does not grow with the backlog', () => {
+describe("a channel's cost per value does not grow with its backlog of unreceived values", () => {
   test.each([
     { capacity: 2_000, filler: 1, readers: [0] },
     { capacity: 12_000, filler: 1, readers: [0, 2] },
@@ -48,7 +48,7 @@ describe('the work for a value does not grow with the backlog', () => {
       }),
   )
 
-  test("a channel's backlog is copied into shared memory only once, however many values are returned to it", () =>
+  test('the backlog is copied into shared memory only once, however many received values are put back', () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 5_000)
       for (const n of upTo(5_000)) await sender!.send(n)
@@ -67,7 +67,7 @@ describe('the work for a value does not grow with the backlog', () => {
       expect(hasRing(home!)).toBe(true)
     }))
 
-  test("a channel's backlog in its owner's heap moves to shared memory again if another thread polls it", () =>
+  test('a backlog that was moved to the heap returns to shared memory when another thread calls tryReceive', () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 5_000)
       for (const n of upTo(5_000)) await sender!.send(n)
@@ -101,7 +101,7 @@ describe('the work for a value does not grow with the backlog', () => {
         }),
     )
 
-    test('enters one ring, however often its channel is shared and becomes local again', () =>
+    test('the backlog is copied into shared memory once, however often other threads get and drop the channel', () =>
       onRings(async cores => {
         const home = cores.channel<number>(0, { capacity: count })
         for (const n of upTo(count)) home.trySend(n)
@@ -116,7 +116,7 @@ describe('the work for a value does not grow with the backlog', () => {
         expect(copied()).toBe(count)
       }))
 
-    test('is copied once, if a sender takes a slot during each copy, so that the ring cannot be used', () =>
+    test('the backlog is copied only once, even if a racing sender foils each move into shared memory', () =>
       onRings(async cores => {
         const home = cores.channel<number>(0, { capacity: count })
         for (const n of upTo(count)) home.trySend(n)
@@ -158,7 +158,7 @@ test.each([1_025, 2_000, 20_000, 2 ** 40])(
     }),
 )
 
-describe.each([1, 2, 128, 3_000])('a sender on a blocked thread, with capacity %i,', capacity => {
+describe.each([1, 2, 128, 3_000])("on a full channel of capacity %i, a blocked thread's sender", capacity => {
   test.each(['send', 'select'])('holds up no other sender, and gets its turn afterwards: %s', how =>
     onRings(async cores => {
       const [receiver, free, busy] = everywhere<number>(cores, capacity)

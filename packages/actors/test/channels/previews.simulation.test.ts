@@ -13,7 +13,7 @@ function endsOf<T>(cores: Cores, options: ChannelOptions): Channel<T>[] {
 }
 
 describe.each([0, 1])(
-  "the first calls of tryReceive find the values of thread %i, although the channel's own thread is blocked",
+  'tryReceive at once finds the values sent by thread %i, although the thread that created the channel is blocked',
   from => {
     test.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('with the options %o', options =>
       onRings(async cores => {
@@ -30,7 +30,7 @@ describe.each([0, 1])(
       }),
     )
 
-    test('if the sender is a select, whose timeout then cannot win', () =>
+    test('also if a select sends the value, and that select then reports the send, not its timeout', () =>
       onRings(async cores => {
         const ends = endsOf<number>(cores, {})
         const sent = select({ it: ends[from]!.sending(7), late: after(30) })
@@ -45,7 +45,7 @@ describe.each([0, 1])(
 )
 
 describe.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('with the options %o', options => {
-  test("the first try finds a value whose sender has gone on to block the channel's own thread", () =>
+  test('the first tryReceive on another thread finds a value whose sending thread has stayed busy since', () =>
     onRings(async cores => {
       const [home, , poller] = endsOf<number>(cores, options)
       await cores.sim.sleep(20)
@@ -55,7 +55,7 @@ describe.each<ChannelOptions>([{}, { capacity: 8, overflow: 'dropOldest' }])('wi
       await cores.sim.sleep(20)
     }))
 
-  test('the first try finds a value of a channel that gets one each millisecond', () =>
+  test('the first tryReceive on another thread finds a value while one is sent each millisecond', () =>
     onRings(async cores => {
       const [home, , poller] = endsOf<number>(cores, options)
       for (const _ of upTo(30)) {
@@ -72,7 +72,7 @@ describe.each([
   ['dropOldest', 100, upTo(200).slice(100)],
   ['dropNewest', 100, upTo(100)],
 ] as const)('with %s and a capacity of %i', (overflow, capacity, kept) => {
-  test("tryReceive finds the values of a burst while the channel's own thread has not paused since", () =>
+  test('tryReceive on another thread finds the values of a burst before the sending thread has yielded', () =>
     onRings(async cores => {
       const [home, , poller] = endsOf<number>(cores, { capacity, overflow })
       await cores.sim.sleep(20)
@@ -83,7 +83,7 @@ describe.each([
     }))
 })
 
-test('a value that tryReceive has taken makes room, so that nothing is dropped', () =>
+test('tryReceive on another thread makes room in a full dropOldest channel, so the next send drops nothing', () =>
   onRings(async cores => {
     const [home, , poller] = endsOf<number>(cores, { capacity: 2, overflow: 'dropOldest' })
     await cores.sim.sleep(20)

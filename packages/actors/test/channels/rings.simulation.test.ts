@@ -153,7 +153,7 @@ describe('a waiter that could have been served is not passed over', () => {
 test.each([
   { napMs: 2, isCrowded: false },
   { napMs: 8, isCrowded: true },
-])('the receiver of a stream is woken every $napMs ms if all cores are busy: $isCrowded', ({ napMs, isCrowded }) =>
+])('a busy channel wakes its receiver every $napMs ms (more threads than cores: $isCrowded)', ({ napMs, isCrowded }) =>
   onRings(async cores => {
     const [receiver, sender] = everywhere<number>(cores, 1_024)
     chanOf(receiver!).core.platform.isCrowded = () => isCrowded
@@ -306,7 +306,7 @@ describe('trySend and tryReceive on a ring', () => {
   )
 })
 
-describe("a channel's buffer returns to a shared-memory ring", () => {
+describe("a channel's buffer returns to shared memory", () => {
   const passesWithoutHome = async (cores: Cores, ends: Channel<unknown>[]): Promise<void> => {
     await cores.sim.sleep(20)
     const [sender, receiver] = ends.filter(end => chanOf(end).home === undefined)
@@ -347,7 +347,7 @@ describe("a channel's buffer returns to a shared-memory ring", () => {
       expect(hasRing(home!)).toBe(true)
     }))
 
-  test('the ring grows when it holds more values than its initial size', () =>
+  test('the ring buffer grows when it holds more values than its initial size', () =>
     onRings(async cores => {
       const [home, sender, receiver] = everywhere<number>(cores, 1_000_000)
       for (const n of upTo(3_000)) expect(sender!.trySend(n)).toBe(true)

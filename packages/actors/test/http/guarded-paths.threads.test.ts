@@ -203,7 +203,7 @@ describe.each(frameworks)('%s', (_, base, mount) => {
   // an upgrade does not pass the code that strips the prefix
   const transports = Object.entries({ ...overHttp, ...(base !== '' && overWebSockets) })
 
-  test('only staff reach a door, key or handler that middleware guards, by any spelling of the path and any transport', async () => {
+  test('only authorized users reach an actor, key or handler that middleware guards, by any spelling of the path and any transport', async () => {
     // Hono prints a line for each stream that its reader leaves
     const printing = vi.spyOn(console, 'error').mockImplementation(() => {})
     onTestFinished(() => printing.mockRestore())
@@ -264,7 +264,7 @@ test('an actor key with double slashes is reached, and checked by middleware, on
   expect(reached(await inStream(port, '/api/notes/ann//x/read', {}))).toBeUndefined()
 })
 
-test("identify gets the user from the middleware of a door's path, on each transport", async () => {
+test('the identify hook gets the user that middleware sets for the called path, on each transport', async () => {
   const identify = ({ headers }: Request) => user({ name: headers.get('x-user') ?? 'guest' })
   const { api } = await createApi({ base: '/api', identify })
   const app = express().use('/api/admin', ({ headers }, _response, next) => ((headers['x-user'] = 'ann'), next()))
@@ -367,7 +367,7 @@ describe('the request that the gateway replays through the middleware to check a
     expect(runs).toBe(2)
   })
 
-  test('does not run if middleware redirects it to another door in a new Request', async () => {
+  test('does not run if middleware rewrites it to the path of another actor in a new Request', async () => {
     let runs = 0
     const { api } = await createApi({ base: '/api', identify: () => void runs++ })
     const app = new Hono().all('*', ({ req, env }) =>
@@ -378,7 +378,7 @@ describe('the request that the gateway replays through the middleware to check a
     expect(runs).toBe(0)
   })
 
-  test('is not confused with a read that middleware makes of another door', async () => {
+  test('is not confused with a read that middleware makes of another actor', async () => {
     const { api } = await createApi({ base: '/api' })
     const answers: unknown[] = []
     const handler = async (request: Request): Promise<Response> => {
@@ -404,7 +404,7 @@ describe('the request that the gateway replays through the middleware to check a
     await expect.poll(kept).toBeLessThan(22)
   })
 
-  test("is made once for a door's unknown handlers, and no more often than the limits allow", async () => {
+  test('is made once for all unknown handlers of an actor, and no more often than the limits allow', async () => {
     const { api } = await createApi({ base: '/api', limits: { rate: 20, feeds: [8, 100] } })
     let count = 0
     const server = guardedBy(api.node).prependListener('request', () => count++)

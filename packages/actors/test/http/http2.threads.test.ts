@@ -50,7 +50,7 @@ describe.each([
   ['node', 'stream'],
   ['node', 'connection'],
   ['fetch', 'stream'],
-])('with api.%s, a caller that gives up its %s', (mount, what) => {
+])('with api.%s, an HTTP/2 client that aborts its %s', (mount, what) => {
   async function open() {
     seen.length = 0
     // Hono prints a line for each stream that its reader leaves
@@ -90,15 +90,15 @@ describe.each([
     return { leave, feeds: () => Reflect.get(api, 'followed') as string[] }
   }
 
-  test('ends its cancellable call', async () => {
+  test('cancels the cancellable handler that it has called', async () => {
     await (await open()).leave('POST', 'search', 'searching', { prefer: 'wait=30' })
     await expect.poll(() => seen).toEqual(['searching', 'search ended'])
   })
-  test.each([['answer'], ['lateAnswer', 'thinking']])('ends the stream of %s', async (name, step?: string) => {
+  test.each([['answer'], ['lateAnswer', 'thinking']])('ends the streamed reply of %s', async (name, step?: string) => {
     await (await open()).leave('POST', name, step)
     await expect.poll(() => seen).toContain('stream ended')
   })
-  test('frees its feed, also one that has yet to start', async () => {
+  test('ends its subscriptions to live results, also one that has yet to start', async () => {
     const { leave, feeds } = await open()
     await leave('GET', 'read', undefined, { accept: 'text/event-stream' })
     await leave('GET', 'read', 'identifying', { accept: 'text/event-stream', 'x-slow': '1' })

@@ -36,7 +36,7 @@ async function outputOf(defined: keyof typeof DEFINITIONS, body: string, program
 }
 const CALL = 'console.log(await call(system))\nawait system.close()'
 
-describe.each(['actor', 'run'] as const)('the worker thread that is started early for %s', defined => {
+describe.each(['actor', 'run'] as const)('the worker thread that is prestarted for the first %s', defined => {
   test('starts with the system, and serves the first call', async () => {
     expect(await outputOf(defined, `${PRINT_STARTED}\n${CALL}`)).toBe('1\n1,,,,undefined')
   })
@@ -74,7 +74,7 @@ test.each([
   },
 )
 
-test('the worker thread that starts early stays available for the first call, however long the system takes to start', async () => {
+test('a worker thread that createSystem prestarts still serves the first call if the system is slow to start', async () => {
   const before = `process.getBuiltinModule('node:module').registerHooks({
     load(url, context, next) {
       if (url.endsWith('open-system.js')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100)
@@ -94,7 +94,7 @@ test.each([
     }
     Object.defineProperty(MessagePort.prototype, 'postMessage', { get: () => copying(post), set: to => (post = to) })`,
   ],
-])('the worker thread that starts early is not used if the runtime %s', async (_, before) => {
+])('the worker thread that createSystem prestarts is not used if the runtime %s', async (_, before) => {
   const body = `setEnvironmentData('key', { value: 'new' })\n${CALL}`
   expect(await outputOf('actor', body, { before })).toBe('2,new,,,undefined')
 })
@@ -104,11 +104,11 @@ test.each<[string, keyof typeof DEFINITIONS, Program, string]>([
   ['with threads: 0', 'run', { options: 'threads: 0' }, '0'],
   ['with a preload', 'actor', { flags: ['-r', './preload.cjs'] }, 'preload 0'],
   ['that listens for workers', 'actor', { before: `process.on('worker', () => {})` }, '0'],
-])('no worker thread is started ahead of need for a program %s', async (_, defined, program, expected) => {
+])('createSystem prestarts no worker thread in a program %s', async (_, defined, program, expected) => {
   expect(await outputOf(defined, `${PRINT_STARTED}\nawait system.close()`, program)).toBe(expected)
 })
 
-describe('an early worker thread that no call uses', () => {
+describe('a worker thread that createSystem starts in advance, and that no call uses', () => {
   test('ends by itself, and a later call gets a new one', async () => {
     expect(await outputOf('actor', `await sleep(1_100)\nwhile (running() > 0) await sleep(100)\n${CALL}`)).toBe(
       '2,,,,undefined',

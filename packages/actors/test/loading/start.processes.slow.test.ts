@@ -98,7 +98,7 @@ describe('the code of a plain start', () => {
   test.each([
     ['off', 'no', 0],
     ['on', 'each', 3],
-  ])('with balance %s, %s thread loads the code of the balancer', async (balance, _, files) => {
+  ])('with balance %s, %s thread loads the code that balances actors over threads', async (balance, _, files) => {
     const body = 'for (const on of [1, 2]) await (await system.spawn(counter, undefined, { on: thread(on) })).ask.add()'
     const { matching } = await loadsOf(`threads: 2, balance: '${balance}'`, body)
     const counts = ['import', 'system', 'worker'].map(by => matching(by, /balance\/(eager|rounds|sampling)\.ts/).length)

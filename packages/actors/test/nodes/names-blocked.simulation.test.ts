@@ -26,7 +26,7 @@ function run(seed: number, program: (cluster: SimulatedNodes) => Promise<string>
   )
 }
 
-test.each(SEEDS)('an actor can move back to a worker thread of a node whose main thread is blocked: seed %i', seed =>
+test.each(SEEDS)('an actor that moves back to a node with a blocked main thread keeps its name: seed %i', seed =>
   run(seed, async cluster => {
     const b = cluster.system('b')
     const [from, to] = seed % 2 === 0 ? [1, 2] : [2, 1]
@@ -69,7 +69,7 @@ test.each(SEEDS)(
     }),
 )
 
-test.each(SEEDS)("the name registry moves while the target of an actor's move is blocked: seed %i", seed =>
+test.each(SEEDS)("an actor moving to a blocked thread keeps its name if the name registry's node dies: seed %i", seed =>
   run(seed, async cluster => {
     const [b, d] = [cluster.system('b'), cluster.system('d')]
     const ref = await d.spawn(holder, undefined, { name: 'one', on: node('d', 0) })

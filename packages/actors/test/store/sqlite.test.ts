@@ -230,7 +230,7 @@ describe.skipIf(process.platform === 'win32')('while a SQLite store is open', ()
     [' has been overwritten', path => copyFileSync(`${path}.copy`, path)],
     [' has been overwritten', path => truncateSync(path)],
     ['-wal has been overwritten', path => truncateSync(`${path}-wal`)],
-  ])('no write is confirmed and no read succeeds once the file store%s (%#)', async (what, change) => {
+  ])('writes and reads fail once the database file or its log is damaged: store%s (%#)', async (what, change) => {
     const [store, commit] = await usedStore()
     change(store.info.location)
     await expect(commit()).rejects.toThrow(`.sqlite${what}`)

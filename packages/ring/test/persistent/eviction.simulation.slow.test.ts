@@ -150,7 +150,7 @@ test.for([1, 2, 3])('parked messages move with their shard, in order; seed %i', 
   ),
 )
 
-test('tells beyond the limit of messages held for waking keys wait, whether or not their sender awaits ready()', () =>
+test('a flood of tells to keys that are still loading loses none, whether or not the sender awaits ready()', () =>
   run(
     script({ collect, take: ctx => void ctx.state.count++ }),
     async ({ sim, group, a }) => {

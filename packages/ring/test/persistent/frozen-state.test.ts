@@ -130,7 +130,7 @@ test('a turn can change any part of a frozen persistent state of plain data, wit
     await expect(ref.ask.read()).rejects.toThrow("the readonly handler 'read'")
   }))
 
-test('a writing turn gets instances, bytes and built-in types as a wake would, and shares none with earlier turns', () =>
+test('a writing handler gets class instances and built-in types in the state as fresh copies, as if just loaded', () =>
   simulate(1, async sim => {
     const ref = (await sim.spawn(sharded(persistent(plain)))).at('a')
     const values = (): object[] => [

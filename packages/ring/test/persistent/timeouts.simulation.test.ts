@@ -32,7 +32,7 @@ const limited = { deadline: 1_000 }
 const options = { hang: limited, setAndHang: limited, hangInRead: { ...limited, readonly: true } }
 const key = script(handlers, { options })
 
-describe.each(['hang', 'hangInRead'])("after a persistent actor's timeout of %s", hang => {
+describe.each(['hang', 'hangInRead'])("after a persistent actor's handler %s times out", hang => {
   test('timers that earlier calls have set still fire once, without a new call, and can send through their refs', () =>
     run(key, async ({ sim, a }) => {
       const witness = await sim.spawn(witnessOf(heard))
@@ -161,7 +161,7 @@ describe.each([0, 1])('a timeout ends no work of earlier calls, with children on
       expect(heard).toHaveLength(40)
     })
   })
-  test.each(['hang', 'hangInRead'])('a watch and a pipe call their handlers after %s', hang => {
+  test.each(['hang', 'hangInRead'])('ctx.watch and ctx.pipe still deliver after %s times out', hang => {
     function plan(ctx: Ctx, other: Tally): void {
       ctx.watch(other, 'note', 'watch')
       ctx.pipe(select({ late: after(2_000) }), 'note', 'pipe')

@@ -26,7 +26,7 @@ test.each(Object.keys(TABLE) as HeapBufferReason[])(
   },
 )
 
-test("a channel's buffer is a shared-memory ring unless a reason rules that out", () => {
+test('a channel keeps its values in a shared-memory ring buffer if it is given no reason to use the heap', () => {
   expect([chooseBufferLocation('ring', [], 0), chooseBufferLocation('home', [false, false], 1e6)]).toEqual([
     'ring',
     'ring',

@@ -45,7 +45,7 @@ function pool(width: number, limits = defaultLimits, lookahead = 0) {
   return { queue, add, run, end, settled, running, memory, timers }
 }
 
-test('while a run() is paused for its progress listener, a run without listeners may start at once, and one with listeners only after a stall', async () => {
+test('while a run() waits for its progress listener, another run starts at once if it has no listeners, and otherwise only once all runs have stayed paused for a second', async () => {
   const { queue, run, end, settled, timers } = pool(1, defaultLimits, 8)
   const client = { resolve() {}, reject() {}, progress: () => new Promise(() => {}) }
   const [first] = ['a', 'b', 'c'].map(name => queue.add({ ...job(name), hasListeners: true }, client))

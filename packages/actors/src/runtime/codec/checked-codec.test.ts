@@ -49,7 +49,7 @@ const BORROWED: Record<string, (codec: Codec) => Packed> = {
   transcode: codec => codec.transcode(Uint8Array.of(0x91, 1), 0, 2),
 }
 
-describe.for(Object.entries(BORROWED))('with the checked codec, the result of %s', ([, borrow]) => {
+describe.for(Object.entries(BORROWED))('with the codec that checks buffer reuse, the result of %s', ([, borrow]) => {
   test('can no longer be read once any codec of the thread has encoded another value', () => {
     const codec = create(CheckedCodec)
     const borrowed = borrow(codec)

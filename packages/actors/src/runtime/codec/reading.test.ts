@@ -28,7 +28,7 @@ const numbers = (length: number): number[] => Array.from({ length }, (_, i) => i
 
 afterEach(() => vi.unstubAllGlobals())
 
-describe.each(Object.entries(ways))('by %s', (_, send) => {
+describe.each(Object.entries(ways))('when a value is passed by %s', (_, send) => {
   test.each<[string, string | number, () => object]>([
     ['a flat record', 'a', () => ({ a: 0, b: 1 })],
     ['a record that turns out not to be flat', 'a', () => ({ a: 0, b: {} })],
@@ -45,7 +45,7 @@ describe.each(Object.entries(ways))('by %s', (_, send) => {
     for (let sent = 1; sent <= 8; sent++) expect([Reflect.get(send(value) as object, key), reads]).toEqual([sent, sent])
   })
 
-  test.each([Object.prototype, null])('a dictionary keeps its keys, their order and its prototype %s', prototype => {
+  test.each([Object.prototype, null])('an object keeps its keys, their order and its prototype %s', prototype => {
     // There are more keys than the decoder's cache holds, in several scripts and lengths, and many start alike.
     const stems = ['k', 'ключ', '鍵', '🔑', 'é', 'k'.repeat(28), 'toString']
     const keys = [...stems, ...numbers(1_000).flatMap(n => stems.map(stem => stem + n))]

@@ -165,7 +165,7 @@ test('it is crowded when more threads run or spin than there are cores', () => {
   expect(on.crowded()).toBe(false)
 })
 
-test('a thread that runs a timer while it is shown as asleep can count itself towards a crowd', () => {
+test('the check for more busy threads than cores counts the asking thread, even if it is listed as asleep', () => {
   const on = board(4, 2)
   for (const thread of [0, 1, 2]) on.enter(thread)
   on.setState(0, 0, RUNNING, ASLEEP)

@@ -45,7 +45,7 @@ test('an arena can allocate half its size after it has refused larger blocks', (
   expect(arena.allocate(MEMORY_BYTES / 2)).toBeGreaterThan(0)
 })
 
-test('allocating a ring larger than the shared-memory arena fails, and leaves other allocations intact', () => {
+test('allocating a ring buffer larger than the shared-memory arena fails, and harms no other allocation', () => {
   const arena = createArenas()[0]!
   const block = arena.allocate(64)
   arena.bytes[block] = 7
