@@ -119,8 +119,8 @@ export function readWrite(locks: Ref<LockServer>, name: string, options: LockOpt
 }
 
 const DEFAULT_LEASE_MS = 10_000
-const TRY_OPTIONS = { lease: 'positive', signal: 'signal', permits: 'count' } as const
-const ACQUIRE_OPTIONS = { wait: 'ms', ...TRY_OPTIONS } as const
+const TRY_ACQUIRE_OPTION_RULES = { lease: 'positive', signal: 'signal', permits: 'count' } as const
+const ACQUIRE_OPTIONS = { wait: 'ms', ...TRY_ACQUIRE_OPTION_RULES } as const
 const LOCK_OPTIONS = { owner: 'string', delay: 'ms', renew: 'boolean', platform: 'object' } as const
 
 class Acquirer implements Mutex<PermitOptions> {
@@ -152,7 +152,7 @@ class Acquirer implements Mutex<PermitOptions> {
     return await this.#acquisition(options).run()
   }
   async tryAcquire(options: Omit<PermitOptions, 'wait'> = {}): Promise<HeldLock | undefined> {
-    checkOptions(`lock '${this.name}': tryAcquire`, options, TRY_OPTIONS)
+    checkOptions(`lock '${this.name}': tryAcquire`, options, TRY_ACQUIRE_OPTION_RULES)
     try {
       return await this.acquire({ ...options, wait: 0 })
     } catch (error) {

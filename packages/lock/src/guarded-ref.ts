@@ -49,7 +49,7 @@ export function guardedRef<B>(ref: Ref<B>, lock: GuardingLock, limits: AskOption
   return sendable(guarded, () => [ref as never, lock, limits]) as unknown as Ref<Unfenced<B>>
 }
 /** Rebuilds a guarded ref without validating its options, as release 0.8.0 sent and stored some that `with` refuses. */
-function restoreGuardedRef<B>(
+function rebuildLockGuardedRef<B>(
   ref: Ref<B>,
   lock: GuardingLock,
   { deadline, caller, idempotencyKey }: AskOptions = {},
@@ -61,7 +61,7 @@ function restoreGuardedRef<B>(
   })
 }
 
-const sendable = ownCodec('troupe guarded ref', restoreGuardedRef)
+const sendable = ownCodec('troupe guarded ref', rebuildLockGuardedRef)
 
 /** Returns a proxy that creates each method on first use. */
 function methods(make: (name: string) => Method): object {

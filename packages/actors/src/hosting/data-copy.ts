@@ -45,10 +45,10 @@ interface State {
 }
 
 /** The `path` by which a backup's list of omitted parts names a PostgreSQL store. */
-export const OMITTED_POSTGRES_PATH = 'PostgreSQL'
+export const POSTGRES_LABEL_IN_BACKUP = 'PostgreSQL'
 const CHUNK_BYTES = 2 ** 20
 const DEADLINE_MS = 60_000
-export const FOREIGN_FILE_REASON = 'this is not a store of Troupe'
+export const NOT_A_TROUPE_STORE_REASON = 'this is not a store of Troupe'
 const NO_STORE_PACKAGE_REASON = 'the program of this node imports no package with a store'
 
 const dataReader = behavior(import.meta, {
@@ -114,7 +114,7 @@ export async function copyDataDirs(by: Sends, folder: string, except: readonly s
 
 /** True if a part that a backup omits holds data of actors. A missing node holds none once it is decommissioned. */
 export async function hasActorData(by: Sends, { path, why }: DataCopy['omitted'][number]): Promise<boolean> {
-  if (why === FOREIGN_FILE_REASON || why === NO_STORE_PACKAGE_REASON) return false
+  if (why === NOT_A_TROUPE_STORE_REASON || why === NO_STORE_PACKAGE_REASON) return false
   if (!why.startsWith('this node is ')) return true
   // If the check of a kind of actor host fails, assume that it has data at the path that the backup omits.
   const counts = [...dataHosts.values()].map(host => host.checkDecommission(by, path).catch(() => 0))
@@ -126,7 +126,7 @@ function omittedDatabase(by: Sends): DataCopy['omitted'] {
   const { store, simulated } = receiver(by).core.platform
   if (store === undefined || simulated !== undefined) return []
   const why = 'this is the store of the persistent actors: call system.backup on a node that has it'
-  if (store.file === undefined) return [{ path: OMITTED_POSTGRES_PATH, why }]
+  if (store.file === undefined) return [{ path: POSTGRES_LABEL_IN_BACKUP, why }]
   return exists(store.file) ? [{ path: store.file, why }] : []
 }
 
@@ -164,7 +164,7 @@ async function copyFrom(
     await writeWithin(target, `${store}/lock`, () => new Uint8Array())
   }
   for (const [file, bytes] of listing.files) await writeWithin(target, file, at => bytes.subarray(at))
-  const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: FOREIGN_FILE_REASON }))
+  const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: NOT_A_TROUPE_STORE_REASON }))
   return {
     nodes: [node],
     stores: stores.map(store => `${node}/${store}`),

@@ -87,7 +87,7 @@ export function stopAsIdle(ctx: Sends): void {
 /**
  * Returns the getters and prototypes that copying the caller's state would lose. Send both together, for `restoreStateShape`.
  */
-export function shapeOfCallerState(ctx: Sends): StateGettersAndPrototypes | undefined {
+export function stateGettersAndPrototypesOf(ctx: Sends): StateGettersAndPrototypes | undefined {
   return shapeOfState(receiver(ctx).cell!)
 }
 

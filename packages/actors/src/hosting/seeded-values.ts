@@ -6,11 +6,11 @@
 import type { ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
 
 /** A turn's deterministic clock gains 1 ms per this many reads, so a loop that waits for the next millisecond ends. */
-const CLOCK_READS_PER_MS = 10_000
+const CLOCK_READS_BEFORE_1_MS_ADVANCE = 10_000
 /** The number of hexadecimal digits that fill the 52 bits of a double's fraction. */
-const FRACTION_HEX_DIGITS = 13
+const DOUBLE_MANTISSA_HEX_DIGITS = 13
 
-export class SeededValues implements ReplayedValues {
+export class SeededTimeAndRandom implements ReplayedValues {
   readonly #globals: ReplayedGlobals
   readonly #time: number
   readonly #seed: () => string
@@ -26,12 +26,12 @@ export class SeededValues implements ReplayedValues {
   }
 
   now(): number {
-    return Math.floor(this.#time) + Math.floor(this.#clockReadCount++ / CLOCK_READS_PER_MS)
+    return Math.floor(this.#time) + Math.floor(this.#clockReadCount++ / CLOCK_READS_BEFORE_1_MS_ADVANCE)
   }
 
   random(): number {
     const digits = this.#globals.hash(`${this.#seed()} number ${this.#randomNumberCount++}`)
-    return Number.parseInt(digits.slice(0, FRACTION_HEX_DIGITS), 16) / 16 ** FRACTION_HEX_DIGITS
+    return Number.parseInt(digits.slice(0, DOUBLE_MANTISSA_HEX_DIGITS), 16) / 16 ** DOUBLE_MANTISSA_HEX_DIGITS
   }
 
   /** Returns a version 4 UUID that follows from the seed, and so is the same in each replay. */

@@ -51,7 +51,7 @@ type RequiredKeyOptions<T, Allow, Key, Enter, AllKeys> = T extends Group
 export interface AdmitsOnUndefined<Name> {
   readonly 'undefined admits the caller, so let this handler return true or false': Name
 }
-type EnterReplyCheck<Reply, Name> = unknown extends Reply
+type ValidateAccessCheckReturnType<Reply, Name> = unknown extends Reply
   ? unknown
   : undefined extends Reply
     ? [Reply] extends [void | false | null]
@@ -189,7 +189,7 @@ export function door<
     NoInfer<
       RequiredKeyOptions<T, A, K, N, O> &
         RequiredSignalsOption<H, C> &
-        (N extends keyof H ? EnterReplyCheck<ClientReply<H[N]>, N> : unknown)
+        (N extends keyof H ? ValidateAccessCheckReturnType<ClientReply<H[N]>, N> : unknown)
     >,
 ): Door<
   {

@@ -44,9 +44,9 @@ function toMsgpackTree(tree: unknown): unknown {
   if (Array.isArray(tree)) return [...(tree as unknown[])].map(toMsgpackTree)
   if (typeof tree !== 'object' || tree === null) return tree
   const record = tree as Record<string, unknown>
-  if (record.constructor !== Object) return typeOf(tree) === 'Object' ? asMap(record) : tree
+  if (record.constructor !== Object) return typeOf(tree) === 'Object' ? objectToMsgpackMap(record) : tree
   const keys = Object.keys(record)
-  if (!keys.every(key => key.isWellFormed())) return asMap(record)
+  if (!keys.every(key => key.isWellFormed())) return objectToMsgpackMap(record)
   let copy: Record<string, unknown> | undefined
   for (const key of keys) {
     const item = toMsgpackTree(record[key])
@@ -54,7 +54,7 @@ function toMsgpackTree(tree: unknown): unknown {
   }
   return copy ?? record
 }
-const asMap = (record: object): Map<string, unknown> =>
+const objectToMsgpackMap = (record: object): Map<string, unknown> =>
   new Map(Object.entries(record).map(([key, item]) => [key.toWellFormed(), toMsgpackTree(item)]))
 
 /** msgpack's variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */

@@ -14,7 +14,7 @@ import { isPromise } from '../core/turns/turn.ts'
 import { toRefusal } from '../core/values/declared-refusals.ts'
 import type { Sends } from '../hosting/host.ts'
 import { unseal } from '../hosting/recording/recorded.ts'
-import { isHandlersOwnRefusal } from '../persistent/errors.ts'
+import { isRefusalCreatedByThisHandler } from '../persistent/errors.ts'
 import type { EventFailureWire } from './feeder.ts'
 
 export class EventHandlingAttempt {
@@ -24,13 +24,13 @@ export class EventHandlingAttempt {
   /** Rolls back the attempt to handle an event. Throws if the state cannot be restored. */
   readonly #rollBack: () => void
   #isEventDecoded = false
-  #hasHandlerAwaited = false
+  #didHandlerReturnPromise = false
 
   constructor(inner: BehaviorValue, ctx: Context, handler: string) {
     this.#inner = inner
     this.#ctx = ctx
     this.#handler = handler
-    this.#rollBack = ctx[scopeOwner]().extra?.transactions?.savepoint() ?? this.#savepointInMemory()
+    this.#rollBack = ctx[scopeOwner]().extra?.transactions?.savepoint() ?? this.#prepareInMemoryRollback()
   }
 
   /** Runs the event's handler, and returns or throws as that does. */
@@ -41,23 +41,23 @@ export class EventHandlingAttempt {
     const handle = (): unknown => this.#inner.handlers[this.#handler]!(inside(ctx), event)
     const transactions = ctx[scopeOwner]().extra?.transactions
     const result = transactions === undefined ? handle() : transactions.validated(handle)
-    this.#hasHandlerAwaited = isPromise(result)
+    this.#didHandlerReturnPromise = isPromise(result)
     return result
   }
 
   /** Rolls back the attempt to handle an event, and returns whether a retry may succeed. */
-  rollBackAfter(error: unknown): Pick<EventFailureWire, 'error' | 'isFinal'> {
+  rollBackFailedEvent(error: unknown): Pick<EventFailureWire, 'error' | 'isFinal'> {
     try {
       this.#rollBack()
     } catch (why) {
       const advice = `To have events retried, make '${this.#handler}' idempotent, and declare it so`
       return { error: `${messageOf(error)}; the state cannot be restored: ${messageOf(why)}. ${advice}`, isFinal: true }
     }
-    const isFinal = !this.#isEventDecoded || this.#ctx.synchronous || isHandlersOwnRefusal(toRefusal(error))
+    const isFinal = !this.#isEventDecoded || this.#ctx.synchronous || isRefusalCreatedByThisHandler(toRefusal(error))
     return { error: messageOf(error), isFinal }
   }
 
-  #savepointInMemory(): () => void {
+  #prepareInMemoryRollback(): () => void {
     const { turn, synchronous } = this.#ctx
     const cell = this.#ctx[scopeOwner]()
     const emitted = cell.extra?.feed?.count(turn) ?? 0
@@ -79,7 +79,7 @@ export class EventHandlingAttempt {
       const [plain, shape] = cell.core.copyFor(parts, cell) as typeof parts
       return () => {
         if (
-          this.#hasHandlerAwaited &&
+          this.#didHandlerReturnPromise &&
           Object.values(inner.options ?? {}).some(rules => rules?.interleave && !rules.readonly)
         )
           throw new Error('an interleaving handler may have changed it meanwhile')

@@ -122,7 +122,7 @@ export class Feeder {
   #failing = ''
   #tries = 0
   /** Set while a failed event is being retried. An operator's request to skip the event aborts this controller. */
-  #retryAbort: AbortController | undefined = undefined
+  #eventRetryAbortController: AbortController | undefined = undefined
   /** Why the last attempt to read or handle an event has failed, until one succeeds. */
   #obstacle: string | null = null
 
@@ -162,12 +162,12 @@ export class Feeder {
       event: from === undefined ? event : `${event}@${from}`,
       lag: known === undefined ? null : Math.max(0, known - this.#position[0]),
       error: this.#obstacle,
-      ...(this.#retryAbort !== undefined && { failing: { reader, number: this.#failing } }),
+      ...(this.#eventRetryAbortController !== undefined && { failing: { reader, number: this.#failing } }),
     }
   }
   /** Stops retrying the event `number` and records it as unhandled, if that event is what blocks the named reader. */
   setAside(reader: string, number: string): void {
-    if (reader === displayActor(this.#reader.id) && number === this.#failing) this.#retryAbort?.abort()
+    if (reader === displayActor(this.#reader.id) && number === this.#failing) this.#eventRetryAbortController?.abort()
   }
 
   /** Delivers the stream's events to the subscribing actor until it stops or this task is replaced. Never rejects. */
@@ -218,7 +218,7 @@ export class Feeder {
       if (hasMoved) this.#retries.succeeded()
       this.#obstacle = failed === undefined ? null : `event ${failed.number}: ${failed.error}`
       this.#position = at
-      if (failed?.number !== this.#failing) this.#retryAbort = undefined
+      if (failed?.number !== this.#failing) this.#eventRetryAbortController = undefined
       unhandledNumber = undefined
       messages.splice(0, progress.messages)
       if (failed !== undefined)
@@ -247,7 +247,7 @@ export class Feeder {
     if (!isFinal && !wasOmitted) {
       const text = `${reader.id}.${handler} has failed on event ${number}, which is tried again and holds up later ones`
       this.#failures.report(`${text}: ${failed.error}`, performance.now())
-      const { signal } = (this.#retryAbort ??= new AbortController())
+      const { signal } = (this.#eventRetryAbortController ??= new AbortController())
       const delayMs = backoffMs(RETRY_DELAY_MS, this.#tries - 1, MAX_RETRY_DELAY_MS)
       if (await sleep(delayMs, true, { ref: false, signal }).catch(() => false)) return undefined
     }

@@ -196,7 +196,7 @@ class ReadTurn {
       }
       const attempt = new EventHandlingAttempt(this.#inner, this.#ctx, handlerFor(this.#inner, this.#handler))
       const failed = (error: unknown): ReadProgressWire =>
-        this.#progress({ failed: { number, event, ...attempt.rollBackAfter(error) } })
+        this.#progress({ failed: { number, event, ...attempt.rollBackFailedEvent(error) } })
       try {
         const result = attempt.run(event)
         if (isPromise(result))
@@ -266,7 +266,7 @@ function retry(
   const at = aside.indexOf(number)
   if (at < 0) return undefined
   const attempt = new EventHandlingAttempt(inner, ctx, handlerFor(inner, handler))
-  const failed = (error: unknown): string => attempt.rollBackAfter(error).error
+  const failed = (error: unknown): string => attempt.rollBackFailedEvent(error).error
   const handled = (): void => void aside.splice(aside.indexOf(number), 1)
   if (event === undefined) return handled()
   try {

@@ -284,7 +284,8 @@ const clusters = behavior(import.meta, {
     route(ctx, actor: string, method: string, ...args: unknown[]) {
       const client = (ctx.state.way ??= new RemoteClusterClient(ctx as unknown as Context))
       const { asked } = ctx as unknown as CoreContext
-      if ((!asked || method === READY) && tryParkWhileQueueFull(ctx, actor, client.tells.get(actor))) return undefined
+      if ((!asked || method === READY) && deferMessageIfSendQueueFull(ctx, actor, client.tells.get(actor)))
+        return undefined
       if (!asked) return client.tell(actor, method, args)
       const reply = ctx.later<unknown>()
       const answer =
@@ -306,9 +307,9 @@ const clusters = behavior(import.meta, {
   stopping: ctx => ctx.state.way?.close(),
 })
 /** Parks the current message while the queue of tells to its remote actor is full. Returns true if it has done so. */
-function tryParkWhileQueueFull(ctx: Sends, actor: string, queue: TellQueue | undefined): boolean {
+function deferMessageIfSendQueueFull(ctx: Sends, actor: string, queue: TellQueue | undefined): boolean {
   const gate = keyGate(ctx, GROUP)
-  if (gate.tryQueueBehindSpilled(ctx, actor)) return true
+  if (gate.tryAppendToKeyOverflow(ctx, actor)) return true
   const isHeld = gate.has(actor)
   if (!isHeld && queue?.isFull !== true) return false
   if (!isHeld) void queue!.drained.then(() => gate.release(actor))

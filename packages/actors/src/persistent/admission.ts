@@ -68,7 +68,8 @@ export class Admission {
       return name === WAKE
     }
     const isNested = queue === cell.extra!.interleavedQueue && name !== WAKE
-    if (!activation.thread.sharing.permits(activation, isNested) && !this.#isVerifiedReadonlyCall(queue)) return false
+    if (!activation.thread.sharing.permits(activation, isNested) && !this.#canAnswerNextReadFromMemory(queue))
+      return false
     if (name === WAKE || activation.visit !== undefined) return true
     const isMail = queue === cell.mailbox
     if (isMail && inbox.overtakes <= 0 && !inbox.isHeld && !inbox.isOvertaken) return false
@@ -99,11 +100,11 @@ export class Admission {
     inbox.overtakes--
   }
 
-  #isVerifiedReadonlyCall(queue: Mailbox): boolean {
+  #canAnswerNextReadFromMemory(queue: Mailbox): boolean {
     const { cell, commits, thread, visit } = this.#activation
     if (thread.sharing.hasView || queue !== cell.mailbox || !commits.isStored || visit !== undefined) return false
     if (!cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]?.readonly) return false
-    return (this.#readonlyOwnershipCheck ??= new ReadonlyOwnershipCheck(this.#activation)).tryPermitRead()
+    return (this.#readonlyOwnershipCheck ??= new ReadonlyOwnershipCheck(this.#activation)).permitReadOrVerifyKeyOwner()
   }
 
   /** The record of a failed message does not hold up the next stored one, or each would cost a round trip. */

@@ -6,7 +6,7 @@ import type { Failed } from '../store/group-commit.ts'
 /** True for a refusal that a handler has given, unlike one which says that a call has not run, or may not have. */
 export const isAnswer = (error: unknown): error is Refusal => error instanceof Refusal && error.ran === 'yes'
 /** True for a refusal that the running handler has created itself. A rethrown one has another actor in `actor`. */
-export const isHandlersOwnRefusal = (error: unknown): error is Refusal => isAnswer(error) && error.actor === ''
+export const isRefusalCreatedByThisHandler = (error: unknown): error is Refusal => isAnswer(error) && error.actor === ''
 
 /** Says whether a commit that the store has not confirmed may be stored nevertheless. */
 export const ranOf = (answer: Fenced | Failed): 'no' | 'unknown' =>

@@ -35,7 +35,7 @@ import { groupIndex } from './indexes/group-index.ts'
 import { indexerOf } from './indexes/indexer.ts'
 import { runKeyedCall } from './idempotency/keyed-call.ts'
 import { activationOf, keyDataOf } from './key-data.ts'
-import { refuseIfRenamed } from './renamed-groups.ts'
+import { throwIfGroupStoredUnderOldName } from './renamed-groups.ts'
 import { followTurns } from './diverted-tells.ts'
 import { storeOf } from './store-of.ts'
 import { PersistentThread } from './thread.ts'
@@ -113,7 +113,7 @@ async function openStore(by: Sends, group: string, mayBeRenamed: boolean): Promi
   if (cell !== undefined) return
   const thread = PersistentThread.of(core)
   await thread.sharing.admitted
-  if (mayBeRenamed) await refuseIfRenamed(thread, group)
+  if (mayBeRenamed) await throwIfGroupStoredUnderOldName(thread, group)
   thread.spawned.add(group)
 }
 

@@ -15,7 +15,7 @@ export class ReadonlyOwnershipCheck {
   }
 
   /** True if the next readonly call may be answered from memory. If not, asks the store who owns the actor's key. */
-  tryPermitRead(): boolean {
+  permitReadOrVerifyKeyOwner(): boolean {
     if (this.#isReading) return false
     if (this.covered > 0) return true
     this.#isReading = true

@@ -8,7 +8,10 @@ import type { PersistentThread } from './thread.ts'
 export const withoutWrappers = (group: string): string => /^(?:[^()]+\()+([^()]+)\)+$/.exec(group)?.[1] ?? group
 
 /** Rejects with InvalidCall if the group's data is stored under another name. Waits while the store is down. */
-export async function refuseIfRenamed({ store, spawned }: PersistentThread, group: string): Promise<void> {
+export async function throwIfGroupStoredUnderOldName(
+  { store, spawned }: PersistentThread,
+  group: string,
+): Promise<void> {
   if (spawned.has(group)) return
   const stored = await store.query('the spawn of a persistent group', () => store.groups())
   const old = stored.find(name => withoutWrappers(name) === withoutWrappers(group) && !spawned.has(name))

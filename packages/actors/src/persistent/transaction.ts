@@ -17,7 +17,7 @@ import { Changes, type Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
 import type { Delivery } from './messages/inbox.ts'
 import { Origin, runningOrigin } from './origin.ts'
-import { refuseUnsavedRows } from './state/rows.ts'
+import { throwIfRowChangedButNotSaved } from './state/rows.ts'
 
 /** The size limit of a transaction without its state. With the state and pending turns, it fits the store's limit. */
 const MAX_TRANSACTION_CHARS = 24 * 2 ** 20
@@ -96,7 +96,7 @@ export class Transactions {
     if (this.open !== transaction) return
     try {
       if (transaction.failure !== undefined) throw transaction.failure
-      if (transaction.isImplicit) activation.lateChanges?.checkUnchangedBeforeImplicitCommit()
+      if (transaction.isImplicit) activation.lateChanges?.throwIfStateChangedOutsideTurn()
       else if (turn === undefined) activation.lateChanges?.check()
       if (changes.chars > MAX_TRANSACTION_CHARS)
         throw new NotStorable(
@@ -104,7 +104,7 @@ export class Transactions {
           '',
           `over ${MAX_TRANSACTION_CHARS} characters long`,
         )
-      if (transaction.readRows !== undefined && !forgets) refuseUnsavedRows(activation.data, transaction)
+      if (transaction.readRows !== undefined && !forgets) throwIfRowChangedButNotSaved(activation.data, transaction)
       if (forgets) storedState.forget(changes)
       else storedState.save(changes)
     } catch (error) {
@@ -175,7 +175,7 @@ export class Transactions {
 }
 
 /** The heap overhead of a message that is held until the commit, besides its arguments. */
-const HELD_SEND_OVERHEAD_BYTES = 512
+const UNCOMMITTED_MESSAGE_OVERHEAD_BYTES = 512
 
 /** Holds a persistent actor's plain tells, forwards and deferred replies as effects of its transactions. */
 export class TransactionOutbox extends Outbox {
@@ -198,9 +198,9 @@ export class TransactionOutbox extends Outbox {
     const effect: Effect = error => (error === undefined ? send() : drop?.(error))
     let isResent = false
     const { budget } = this.#activation.cell.core.platform
-    budget.addHeapBytes(bytes + HELD_SEND_OVERHEAD_BYTES)
+    budget.addHeapBytes(bytes + UNCOMMITTED_MESSAGE_OVERHEAD_BYTES)
     transactions.hold(error => {
-      budget.addHeapBytes(-bytes - HELD_SEND_OVERHEAD_BYTES)
+      budget.addHeapBytes(-bytes - UNCOMMITTED_MESSAGE_OVERHEAD_BYTES)
       if (!isResent) effect(error)
     })
     transactions.resendIfForeign(() => {

@@ -10,7 +10,7 @@ import { type LockAnswer, LOCK_MS, type LockRequest, PIN_MS } from './process-ta
 const SINGLETON_LOCK_GROUP = '~singleton'
 
 /** How long a singleton that has moved to another node may wait until its old node releases the singleton's lock. */
-const LOCK_HANDOVER_MS = PIN_MS + LOCK_MS
+const SINGLETON_LOCK_RELEASE_WAIT_MS = PIN_MS + LOCK_MS
 
 /** This process's place in the queue for a singleton's lock. `lost` is returned once, after another process took it. */
 export type SingletonLockStatus = 'first' | 'behind' | 'lost'
@@ -51,7 +51,7 @@ export class SingletonLocks {
       const place = this.#lockRequestByName.get(key)!
       if (action === 'unlock') this.#lockRequestByName.delete(key)
       else if (isHeld) place.standing = 'first'
-      else if (place.standing === 'first' || now > (place.losesAt ??= now + LOCK_HANDOVER_MS))
+      else if (place.standing === 'first' || now > (place.losesAt ??= now + SINGLETON_LOCK_RELEASE_WAIT_MS))
         Object.assign(place, { standing: 'lost', losesAt: Infinity })
     }
   }

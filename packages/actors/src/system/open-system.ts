@@ -7,7 +7,7 @@ import type { SystemSettings, SystemOptions } from './options/options.ts'
 import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './cluster/load-node-code.ts'
 import { awaited } from '../core/keep-alive.ts'
-import { loadBalancePart } from './load-balance-part.ts'
+import { importLoadBalancingModule } from './load-balance-part.ts'
 import { MainThread } from './main-thread.ts'
 import { JOIN_TIMEOUT_MS, joinCluster } from './cluster/join.ts'
 import type { Hosts } from './start-hosts.ts'
@@ -31,7 +31,8 @@ export async function openSystem(
   const prepared =
     options.node && (await (await import('./cluster/recovery.ts')).prepareNode(options.node, settings.dataDir))
   const stores = settings.store && (await import('./storage/node-store.ts'))
-  if (hosts !== undefined && settings.balance !== undefined) hosts = { ...hosts, balance: await loadBalancePart() }
+  if (hosts !== undefined && settings.balance !== undefined)
+    hosts = { ...hosts, balance: await importLoadBalancingModule() }
   const main = new MainThread(settings, makeCore, hosts, nodeCode, stores?.NodeStore)
   const system = main.system as unknown as System
   if (settings.store?.isInDataDir === false) {

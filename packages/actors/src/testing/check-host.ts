@@ -28,32 +28,32 @@ const PAUSE_BEFORE_KILL_MS = 5_000
 const MAX_SIMULATION_STEPS = 20_000_000
 
 /** One execution of a call: the call's number, and a random value that tells it from a second execution. */
-type RecordedExecution = readonly [call: number, mark: number]
-const defineRecorder = () =>
+type RecordedCallExecution = readonly [call: number, mark: number]
+const defineCallRecordingBehavior = () =>
   behavior(moduleAt(import.meta), {
     name: 'host check',
-    state: (): Record<string, RecordedExecution[]> => ({}),
+    state: (): Record<string, RecordedCallExecution[]> => ({}),
     handlers: {
-      record(ctx, key: string, call: number): RecordedExecution {
+      record(ctx, key: string, call: number): RecordedCallExecution {
         const entry = [call, ctx.random()] as const
         ;(ctx.state[key] ??= []).push(entry)
         return entry
       },
-      entries: (ctx, key: string): RecordedExecution[] => ctx.state[key] ?? [],
+      entries: (ctx, key: string): RecordedCallExecution[] => ctx.state[key] ?? [],
     },
   })
-type RecorderBehavior = ReturnType<typeof defineRecorder>
+type CallRecordingBehavior = ReturnType<typeof defineCallRecordingBehavior>
 /** The behavior that records test calls. It is defined on first use, so that importing this module registers none. */
-let recorder: RecorderBehavior | undefined
+let recorder: CallRecordingBehavior | undefined
 
 interface Recorder {
   readonly tell: { record(key: string, call: number): void }
   readonly ask: {
-    record(key: string, call: number): Promise<RecordedExecution>
-    entries(key: string): Promise<RecordedExecution[]>
+    record(key: string, call: number): Promise<RecordedCallExecution>
+    entries(key: string): Promise<RecordedCallExecution[]>
   }
 }
-type OpenHost = (system: Simulation, behavior: RecorderBehavior) => Promise<unknown>
+type OpenHost = (system: Simulation, behavior: CallRecordingBehavior) => Promise<unknown>
 
 /** One simulated node that sends test calls, from its start until it leaves or is killed. */
 interface SendingNode {
@@ -138,7 +138,7 @@ class HostCheck {
   }
   async #start(node: string): Promise<void> {
     const system = this.#cluster.system(node)
-    const handle = (await this.#open(system, (recorder ??= defineRecorder())).catch((error: unknown) =>
+    const handle = (await this.#open(system, (recorder ??= defineCallRecordingBehavior())).catch((error: unknown) =>
       this.#fail(`could not be spawned on node ${node}: ${messageOf(error)}`),
     )) as Recorder & Partial<Pick<SendingNode, 'at'>>
     if ((handle?.at ?? handle?.ask) === undefined)
@@ -192,11 +192,11 @@ class HostCheck {
     )
   }
   /** Reads the recorded calls of each key from each node, and retries the reads that fail. */
-  async #readAllKeysFromAllNodes(): Promise<(readonly [SendingNode, string, RecordedExecution[]])[]> {
+  async #readAllKeysFromAllNodes(): Promise<(readonly [SendingNode, string, RecordedCallExecution[]])[]> {
     const read = async (
       sender: SendingNode,
       key: string,
-    ): Promise<readonly [SendingNode, string, RecordedExecution[]]> => {
+    ): Promise<readonly [SendingNode, string, RecordedCallExecution[]]> => {
       const { system, node } = sender
       for (const until = system.now() + RECOVERY_MS; ; await system.sleep(POLL_MS)) {
         try {
@@ -212,7 +212,7 @@ class HostCheck {
     return await Promise.all([...this.#senders.values()].flatMap(sender => SAMPLE_KEYS.map(key => read(sender, key))))
   }
 
-  #checkRecordedCalls(reader: SendingNode, key: string, entries: readonly RecordedExecution[]): void {
+  #checkRecordedCalls(reader: SendingNode, key: string, entries: readonly RecordedCallExecution[]): void {
     const latest = new Map<SendingNode, number>()
     for (const [number, mark] of entries) {
       const call = this.#calls[number]!

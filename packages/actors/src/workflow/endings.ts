@@ -6,7 +6,7 @@
 // - Any other phase is returned at once, so no handler runs between the commit and the change of phase.
 import { continueAsNew } from './begin.ts'
 import type { Call } from './execution.ts'
-import { FIRST_INPUT_ROW, INPUT_ROW, type RunOutcome, toStored } from './journal/journal.ts'
+import { ORIGINAL_RUN_INPUT_ROW, INPUT_ROW, type RunOutcome, toStored } from './journal/journal.ts'
 import type { Task } from './journal/ledger.ts'
 import type { TryOut } from './journal/replay.ts'
 import { Cancelled } from './status.ts'
@@ -45,7 +45,7 @@ export class Endings {
   readonly #run: EndingRun
   /** The warning of a signal that the run has taken for nothing. It is stored with the run's end. */
   #unheard: string | undefined
-  #hasStoredFirstInput = false
+  #hasStoredOriginalRunInput = false
 
   constructor(run: EndingRun) {
     this.#run = run
@@ -66,7 +66,8 @@ export class Endings {
     const suspects = execution.takeSuspectReceives()
     if (suspects.length > 0 && !store.state.isCancelled) return this.#findUnheard(suspects, stored)
     const { failedEntry, error, continues } = execution
-    if (continues && store.state.continued === undefined && !this.#hasStoredFirstInput) return this.#storeFirstInput()
+    if (continues && store.state.continued === undefined && !this.#hasStoredOriginalRunInput)
+      return this.#storeOriginalRunInput()
     const failed = failedEntry && { failedIndex: failedEntry.index, failedStep: failedEntry.name }
     ledger.defer(() => Object.assign(store.state, failed))
     if (continues && 'value' in stored) return this.#commitLast(() => continueAsNew(store, stored.value))
@@ -113,11 +114,11 @@ export class Endings {
   }
 
   /** Stores the run's original input before `continueAsNew` replaces it, to compare later callers' inputs. */
-  async #storeFirstInput(): Promise<'driving'> {
+  async #storeOriginalRunInput(): Promise<'driving'> {
     const { store, ledger } = this.#run
     await this.#run.stored()
-    ledger.setRow(FIRST_INPUT_ROW, await store.keyData.readRow(INPUT_ROW))
-    this.#hasStoredFirstInput = true
+    ledger.setRow(ORIGINAL_RUN_INPUT_ROW, await store.keyData.readRow(INPUT_ROW))
+    this.#hasStoredOriginalRunInput = true
     return 'driving'
   }
 

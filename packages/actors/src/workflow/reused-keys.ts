@@ -5,25 +5,25 @@ import { parseJson } from '../client/parse-json.ts'
 import { KEY_REUSED } from '../core/actors/repeat.ts'
 import { Refusal } from '../core/errors.ts'
 import type { JsonText } from '../store/contract.ts'
-import { FIRST_INPUT_ROW, INPUT_ROW } from './journal/journal.ts'
+import { ORIGINAL_RUN_INPUT_ROW, INPUT_ROW } from './journal/journal.ts'
 import type { RunStore } from './run-store.ts'
 
 /** Rejects unless the key's workflow run has started with this input, or is about to start again with it. */
 export async function checkSameInput(store: RunStore, input: unknown): Promise<void> {
   const { keyData } = store
   const given = keyData.encode(input, 'input')
-  const first = await firstInputOf(store)
+  const first = await originalRunInputOf(store)
   if (first === undefined || first === given || withSortedKeys(first) === withSortedKeys(given)) return
   const message = `the run ${keyData.group}/${keyData.key} has started with another input; use another key, or call result() for that run's result`
   throw new Refusal(KEY_REUSED, undefined, { message })
 }
 
 /** Returns a run's original input. Undefined if the run has called `continueAsNew` under a release before 0.9.0. */
-async function firstInputOf(store: RunStore): Promise<JsonText | undefined> {
+async function originalRunInputOf(store: RunStore): Promise<JsonText | undefined> {
   const [next] = store.state.nextParents ?? []
   if (next !== undefined) return store.keyData.encode(next.input, 'input')
   const rows = new Map(await store.keyData.readRows({ prefix: INPUT_ROW, limit: 2 }))
-  return rows.get(store.state.continued === undefined ? INPUT_ROW : FIRST_INPUT_ROW)
+  return rows.get(store.state.continued === undefined ? INPUT_ROW : ORIGINAL_RUN_INPUT_ROW)
 }
 
 function withSortedKeys(text: JsonText): string {

@@ -19,7 +19,7 @@ import { paceStart } from './limits/start-pacer.ts'
 import { checkLabel } from './options.ts'
 import { Resident } from './resident.ts'
 import {
-  changeRunIfMatching,
+  changeRunIfStatusMatches,
   deleteRun,
   onChildRetry,
   retry,
@@ -201,7 +201,7 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
     [GRANTED]: own(onGrant),
     [CHECK_PERMIT]: (ctx: Ctx, check: PermitCheck) => onPermitCheck(residentOf(ctx), check, () => ctx.later()),
     [CHANGE_IF]: (ctx: Ctx, status: string, change: RunChange, options?: RetryOptions) =>
-      changeRunIfMatching(residentOf(ctx), { status, change, options }, () => ctx.later()),
+      changeRunIfStatusMatches(residentOf(ctx), { status, change, options }, () => ctx.later()),
     [START_CHILD]: own(runs.onChildStart),
     [RETRY_CHILD]: own(onChildRetry),
     [CANCEL_CHILD]: own(runs.onChildCancel),

@@ -34,7 +34,7 @@ function start(stored: Stored<Sealed> | undefined, { isDurable = false } = {}) {
     log: (level, text) => void (level === 'warn' && warnings.push(text)),
   } as Partial<ReplicaPort> as ReplicaPort
   const spec = { group: 'g', member: 'a!1', founders: members, isDurable, isNew: false, options: {} }
-  const machine = { restore() {}, recoverInitFromCommands() {}, actor: {} } as unknown as GroupMachine
+  const machine = { restore() {}, recoverInitArgumentFromLog() {}, actor: {} } as unknown as GroupMachine
   const driver = new ReplicaDriver(spec, machine, stored, port)
   const receive = (from: string, message: LogMessage<Sealed>) => driver.step({ on: 'message', from, message })
   return { driver, receive, sent, warnings }

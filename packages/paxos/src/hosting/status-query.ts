@@ -9,7 +9,7 @@ import { clock, perThread, threadIdOf, unowned } from '@troupe/actors/internal'
 const MIN_STATUS_DEADLINE_MS = 750
 const MAX_STATUS_DEADLINE_MS = 6_000
 /** For this long after a thread's slow answer, status queries to that thread get a longer deadline. */
-const SLOW_ANSWER_RETENTION_MS = 60_000
+const SLOW_THREAD_GRACE_PERIOD_MS = 60_000
 
 const threadLatenciesOf = perThread(() => ({
   slow: new Map<number, { readonly deadline: number; readonly until: number }>(),
@@ -33,7 +33,7 @@ export async function queryStatus<R extends object, T>(
     const answer = await query((to as AnyRef).with({ deadline: Math.max(atLeastMs, deadlineAt(startedAt)) }) as R)
     const now = clock(by)
     const deadline = Math.min(2 * (now - startedAt), MAX_STATUS_DEADLINE_MS)
-    if (deadline >= deadlineAt(now)) slow.set(thread, { deadline, until: now + SLOW_ANSWER_RETENTION_MS })
+    if (deadline >= deadlineAt(now)) slow.set(thread, { deadline, until: now + SLOW_THREAD_GRACE_PERIOD_MS })
     return answer
   }
   try {

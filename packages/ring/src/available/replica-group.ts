@@ -469,9 +469,9 @@ export class ReplicaGroup implements ReplicaActorHost {
       this.#store.forget(shard)
     }
     if (!this.isPaused) {
-      this.actors.endIdle(shard => this.router.isServedElsewhere(shard))
-      this.router.shareFollowers()
-      this.router.handOverListeners()
+      this.actors.endIdle(shard => this.router.isShardServedByOtherNode(shard))
+      this.router.sendSubscribersToServingNodes()
+      this.router.redirectSubscribersOfMovedKeys()
       this.router.handOverTimers()
       this.router.handOverGoroutines()
       this.router.reportServed()

@@ -89,7 +89,7 @@ const TO_SOURCE = MAX_HOPS + 1
 /** The method by which a node reports that it has run calls for the key's shard. */
 const SERVED = '~served'
 /** The internal method by which one node tells another who subscribes to a key. */
-const SHARE_FOLLOWERS_METHOD = '~followers'
+const SHARE_SUBSCRIBERS_METHOD = '~followers'
 /** The internal method by which one node passes a key's timers to another. It is routed like an ordinary call. */
 const HAND_OVER_TIMERS_METHOD = '~timers'
 /** The internal method that stops a key's actors. It is routed like an ordinary call. */
@@ -158,27 +158,29 @@ export class Router {
     for (let shard = 0; shard < this.#host.settings.shards; shard++) this.#choose(shard)
     for (const call of this.#calls)
       if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#retry(call)
-    this.shareFollowers()
+    this.sendSubscribersToServingNodes()
     this.reportServed()
   }
   /** Sends the subscribers of this node's keys to the nodes that serve those keys, or are about to. */
-  shareFollowers(): void {
+  sendSubscribersToServingNodes(): void {
     const hosts = this.#hostsSupportingHandover()
     if (hosts.size === 0) return
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#preferredOwnerOf(shard))
     for (const [heir, key, followers] of this.#actors.subscribersToShareWithReplica(heirOf, shard =>
       this.#exclusivelyServedShards.has(shard),
     ))
-      heir.tell.run(MAX_HOPS, key, SHARE_FOLLOWERS_METHOD, followers)
+      heir.tell.run(MAX_HOPS, key, SHARE_SUBSCRIBERS_METHOD, followers)
   }
   /** At each heartbeat, redirects HTTP and program subscribers to a key's new node, once its calls stop coming here. */
-  handOverListeners(): void {
+  redirectSubscribersOfMovedKeys(): void {
     for (const [shard, activity] of this.#exclusivelyServedShards) {
       if (this.#routes.get(shard) === this.#host.node) continue
       if (activity === 'called') this.#exclusivelyServedShards.set(shard, 'quiet')
       else this.#exclusivelyServedShards.delete(shard)
     }
-    this.#actors.redirectListeners(shard => !this.#exclusivelyServedShards.has(shard) && this.isServedElsewhere(shard))
+    this.#actors.redirectListeners(
+      shard => !this.#exclusivelyServedShards.has(shard) && this.isShardServedByOtherNode(shard),
+    )
   }
   /** Passes the timers that handlers have set here to the nodes that serve their keys now. */
   handOverTimers(): void {
@@ -186,7 +188,7 @@ export class Router {
     const heirOf = (shard: number): Ref<RoutedCalls> | undefined => hosts.get(this.#routes.get(shard)!)
     const displaced = new Set(this.#shardsServedElsewhere().filter(shard => heirOf(shard) !== undefined))
     if (displaced.size === 0) return
-    for (const [key, timers] of this.#actors.takeTimers(displaced))
+    for (const [key, timers] of this.#actors.takeTimersForHandover(displaced))
       heirOf(slotOf(key, shards))!.tell.run(MAX_HOPS, key, HAND_OVER_TIMERS_METHOD, timers)
   }
   /** Returns the hosts of the other nodes whose release can take over subscribers and timers, by node. */
@@ -232,7 +234,7 @@ export class Router {
       this.#host.hostAt(this.#routes.get(slotOf(key, shards))!)!.tell.run(MAX_HOPS, key, FLUSH)
   }
   /** True if this node passes the shard's messages on to another. */
-  isServedElsewhere(shard: number): boolean {
+  isShardServedByOtherNode(shard: number): boolean {
     const to = this.#routes.get(shard)
     return to !== undefined && to !== this.#host.node && this.#host.hostAt(to) !== undefined
   }
@@ -242,7 +244,7 @@ export class Router {
     )
   }
   #isDisplaced(shard: number): boolean {
-    if (this.#actors.countIn(shard) === 0 || !this.isServedElsewhere(shard)) return false
+    if (this.#actors.countIn(shard) === 0 || !this.isShardServedByOtherNode(shard)) return false
     const { node, settings } = this.#host
     if (this.#preferredOwnerOf(shard) === node) return false
     // `merged` and local reads run on every owner
@@ -298,10 +300,11 @@ export class Router {
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
     if (method === SERVED) return this.#handleMissedEventsReport(key, args[0] === true)
-    if (method === SHARE_FOLLOWERS_METHOD) return this.#actors.inheritFollowers(key, args[0] as FollowerWire[])
+    if (method === SHARE_SUBSCRIBERS_METHOD)
+      return this.#actors.acceptSubscribersFromReplica(key, args[0] as FollowerWire[])
     const builtIn = method.startsWith('~') ? readCall(method, args) : undefined
     const handler = builtIn?.handler ?? method
-    const owner = hops >= MAX_HOPS ? this.#finalDestinationNode(hops, key) : this.#destinationOf(ctx, key, handler)
+    const owner = hops >= MAX_HOPS ? this.#nodeForMessageAtHopLimit(hops, key) : this.#destinationOf(ctx, key, handler)
     const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
     const to = source ?? owner
     const nextHops = source === undefined ? hops + 1 : TO_SOURCE
@@ -310,10 +313,10 @@ export class Router {
       return this.#stopKeyAndForward(ctx, key, args[0] as boolean, to, nextHops, hops === 0)
     const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
     if (peer === undefined) {
-      if (method === HAND_OVER_TIMERS_METHOD) return this.#actors.inheritTimers(key, args[0] as TimerData[])
-      if (this.#actors.tryPark(ctx, key)) return
+      if (method === HAND_OVER_TIMERS_METHOD) return this.#actors.acceptTimersFromReplica(key, args[0] as TimerData[])
+      if (this.#actors.deferMessageIfKeyNotReady(ctx, key)) return
       if (builtIn?.key?.isTell === true) {
-        if (!this.#tryRecordTell(builtIn.key.key)) return
+        if (!this.#recordTellIfNotDuplicate(builtIn.key.key)) return
         ;[method, ...args] = writeCall({ ...builtIn, key: undefined })
       }
       if (readonly !== true && !handler.startsWith('~')) this.#noteCall(key)
@@ -333,14 +336,14 @@ export class Router {
    * Chooses the node for a message at its hop limit: this one, unless the shard's new owner has sent it here for the
    * data while another node serves the shard and has its subscribers. During a leave, that node may lack the data.
    */
-  #finalDestinationNode(hops: number, key: string): string {
+  #nodeForMessageAtHopLimit(hops: number, key: string): string {
     const shard = slotOf(key, this.#host.settings.shards)
     if (hops !== TO_SOURCE || this.#exclusivelyServedShards.has(shard) || !this.#host.copyOf(shard))
       return this.#host.node
     return sites(this.#scope).every(({ state }) => state === 'up') ? this.#choose(shard) : this.#host.node
   }
   /** Records a tell from a replicated actor. Returns false if this node has seen it before. */
-  #tryRecordTell(id: string): boolean {
+  #recordTellIfNotDuplicate(id: string): boolean {
     const [current, previous] = this.#seenTells
     if (current.has(id) || previous.has(id)) return false
     if (current.add(id).size >= REMEMBERED_TELL_COUNT) this.#seenTells = [new Set(), current]
@@ -363,7 +366,7 @@ export class Router {
     hops: number,
     isFirst: boolean,
   ): void | Later<unknown> {
-    if (this.#actors.tryPark(ctx, key)) return
+    if (this.#actors.deferMessageIfKeyNotReady(ctx, key)) return
     const stops = sites(this.#scope).map(async ({ name, self, release }) => {
       if (self) return await this.#actors.stop(key, drain)
       const peer = isFirst || name === to ? this.#host.hostAt(name) : undefined

@@ -41,18 +41,18 @@ import { closing, forwardsToKey, retry, retryLog, stopIfIdle } from '@troupe/act
 import { closingError } from './closed.ts'
 import { deferReply } from './deferred-reply.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'
-import type { UnknownKeyRead } from './keys/open-host.ts'
+import type { NonexistentKeyReadResult } from './keys/open-host.ts'
 import { reopeningsOf } from './keys/reopen-keys.ts'
 
 /** A reserved method name that asks the shard proxy for the ref of a key's replicated actor. */
 export const FIND_HOST = '~host'
 /** The call for which a key's actor is being located. Only `handler` is sent until the shard says it is readonly. */
-export interface HostLookupCall {
+export interface CallAwaitingActorLookup {
   readonly handler: string
   readonly call?: RoutedCall
   readonly sender?: AnyRef | undefined
 }
-export const READONLY_CALL_REPLY = 'is read'
+export const HANDLER_IS_READONLY_REPLY = 'is read'
 /**
  * Marks an ordinary message, as opposed to a deduplicated tell (ONCE). The proxy for a replicated actor serves only one
  * key, so it takes this marker as its key argument.
@@ -76,7 +76,7 @@ const SHARD_OUTAGES = [NodeLost, ThreadLost, ActorStopped, SystemClosed, MoveInD
 /** The delay between two attempts to get the ref of a key's replicated actor from its shard. */
 const RETRY_DELAY_MS = 20
 /** A readonly call to a key's shard is retried after this time, as it may be stranded on a node that has failed. */
-const UNKNOWN_KEY_READ_DEADLINE_MS = 45_000
+const SHARD_READ_RETRY_AFTER_MS = 45_000
 /** A deadline that is further away than this counts as none. */
 const MAX_DEADLINE_MS = 86_400_000
 
@@ -89,7 +89,7 @@ interface State {
   foundAt: number
 }
 type Ctx = Context<State>
-type UnknownKeyAnswer = NonNullable<UnknownKeyRead['answer']>
+type ReadReplyForNonexistentKey = NonNullable<NonexistentKeyReadResult['answer']>
 
 export const hostProxy = behavior(import.meta, {
   name: 'way to the host of a key',
@@ -128,7 +128,7 @@ async function findHostAndForward(ctx: Ctx, how: string, method: string, args: u
   const isClosing = closing(ctx)
   try {
     const { count } = (state.reopenings = reopeningsOf(ctx))
-    const found = await findHostOrAnswer(ctx, how === ANY ? readCall(method, args) : undefined)
+    const found = await locateKeyActorOrGetReadReply(ctx, how === ANY ? readCall(method, args) : undefined)
     if ('answer' in found) return reply(ctx, found.answer)
     state.to = found.host
     state.foundAt = count
@@ -159,7 +159,7 @@ function forwardToHost(ctx: Ctx, ref: UntypedRef, how: string, method: string, a
 }
 
 /** Replies for a key that does not exist, and stops this per-key forwarding actor, or such actors would pile up. */
-function reply(ctx: Ctx, answer: UnknownKeyAnswer): Later<unknown> {
+function reply(ctx: Ctx, answer: ReadReplyForNonexistentKey): Later<unknown> {
   stopIfIdle(ctx, ctx.self as AnyRef).catch(() => {}) // the system is closing
   const later = ctx.later<unknown>()
   if ('error' in answer) later.reject(answer.error)
@@ -167,21 +167,21 @@ function reply(ctx: Ctx, answer: UnknownKeyAnswer): Later<unknown> {
   return later
 }
 
-async function findHostOrAnswer(
+async function locateKeyActorOrGetReadReply(
   ctx: Ctx,
   call: RoutedCall | undefined,
-): Promise<{ host: UntypedRef } | { answer: UnknownKeyAnswer }> {
+): Promise<{ host: UntypedRef } | { answer: ReadReplyForNonexistentKey }> {
   let found = await askShard(ctx, call && { handler: call.handler })
-  if (found === READONLY_CALL_REPLY) {
+  if (found === HANDLER_IS_READONLY_REPLY) {
     const read = await askShard(ctx, { handler: call!.handler, call: call!, sender: ctx.sender })
-    const { answer } = read as Partial<UnknownKeyRead>
+    const { answer } = read as Partial<NonexistentKeyReadResult>
     if (answer !== undefined) return { answer }
     found = await askShard(ctx)
   }
   return { host: found as UntypedRef }
 }
 
-async function askShard(ctx: Ctx, first?: HostLookupCall): Promise<unknown> {
+async function askShard(ctx: Ctx, first?: CallAwaitingActorLookup): Promise<unknown> {
   const { group, key } = ctx.state
   const isClosing = closing(ctx)
   const proxy = await behaviorNamed(ctx, 'shard gateway')
@@ -191,7 +191,7 @@ async function askShard(ctx: Ctx, first?: HostLookupCall): Promise<unknown> {
     try {
       // No deadline: later messages wait for this lookup too, so it must outlive the first ask. Starting the key's
       // actor, which may wait in a queue, would also inherit a deadline.
-      const deadline = first?.call === undefined ? Infinity : UNKNOWN_KEY_READ_DEADLINE_MS
+      const deadline = first?.call === undefined ? Infinity : SHARD_READ_RETRY_AFTER_MS
       return await detached(shard).with({ deadline }).ask[FIND_HOST]!(first)
     } catch (error) {
       if (isClosing()) throw closingError(group)

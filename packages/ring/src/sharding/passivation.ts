@@ -8,7 +8,13 @@
 // - Only behaviors with a `checkpoint` keep their state: they declare that it can be plain data and is worth keeping.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
 import { composed, declareTraits } from '@troupe/actors/hosting'
-import { isWorking, shapeOfCallerState, stateOfParent, stopAsIdle, restoreStateShape } from '@troupe/actors/internal'
+import {
+  isWorking,
+  stateGettersAndPrototypesOf,
+  stateOfParent,
+  stopAsIdle,
+  restoreStateShape,
+} from '@troupe/actors/internal'
 import { definitionOf } from './definition.ts'
 import type { KeptState, ShardKeys } from './saved-keys.ts'
 
@@ -70,7 +76,7 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
         ...handlers,
         [PASSIVATE](ctx: Context) {
           if (isWorking(ctx)) return undefined
-          const shape = shapeOfCallerState(ctx)
+          const shape = stateGettersAndPrototypesOf(ctx)
           const kept: KeptState = { state: toPlain(ctx.state), ...(shape && { shape }) }
           // the actor's checkpoint ends before its shard gets this reply
           ;(stateOfParent(ctx) as ShardKeys | undefined)?.save?.(ctx.key!, kept)

@@ -180,7 +180,7 @@ function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | un
   if (toHost !== undefined && ctx.state.table.isHosted === true) {
     const { hosts, group } = ctx.state
     const gate = keyGate(ctx, group)
-    if (!gate.tryQueueBehindSpilled(ctx, key) && (hosts.has(key) || !gate.parks(ctx, key)))
+    if (!gate.tryAppendToKeyOverflow(ctx, key) && (hosts.has(key) || !gate.parks(ctx, key)))
       toHost(hostProxyOf(ctx, key))
     return true
   }

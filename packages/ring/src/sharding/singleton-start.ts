@@ -11,7 +11,7 @@ export const SINGLETON_KEY = ''
 /** The interval at which the shard checks that its singleton runs. It also paces the restarts of one that fails. */
 const CHECK_INTERVAL_MS = 1_000
 /** How many checks of a singleton's lock may fail before a warning. Taking a free lock needs up to two. */
-const LOCK_CHECKS_BEFORE_WARNING = 4
+const FAILED_LOCK_CHECKS_BEFORE_WARNING = 4
 
 /** The part of a shard's state for running a singleton. Sent between nodes: the field names are fixed. */
 export interface SingletonStart {
@@ -51,7 +51,7 @@ export function onSingletonLockStatus(ctx: Context<SingletonStart>, group: strin
   const wasWaiting = state.lacksLock === true && gate.has(SINGLETON_KEY)
   state.lacksLock = !isHeld
   state.blockedChecks = wasWaiting && !isHeld ? (state.blockedChecks ?? 0) + 1 : 0
-  if (state.blockedChecks === LOCK_CHECKS_BEFORE_WARNING)
+  if (state.blockedChecks === FAILED_LOCK_CHECKS_BEFORE_WARNING)
     ctx.log.warn(
       `singleton '${group}' runs in another process on this store, so calls wait for that to end; to reach it there, form a cluster with node: 'auto'`,
     )

@@ -20,7 +20,7 @@ export interface DismissingGateway {
   /** Lists the HTTP callers of these kinds with an open request or feed. Any it may miss must authenticate again. */
   listCallers(kinds: readonly string[]): Promise<ListedCaller[]>
   /** Makes the callers at this gateway for which `test` returns true authenticate again. */
-  dismissLocalCallers(test: (who: Identity, key: () => string) => boolean): void
+  disconnectMatchingLocalCallers(test: (who: Identity, key: () => string) => boolean): void
 }
 
 /** Lets a gateway make HTTP callers authenticate again on all nodes. For one process: core/thread/standalone.ts. */
@@ -59,7 +59,7 @@ export class DismissalExchange implements ClusterDismissals {
 
   dismiss(kind: string, test: CallerPredicate): Promise<string[]> {
     const core = this.#core
-    for (const gateway of this.gateways) gateway.dismissLocalCallers(test)
+    for (const gateway of this.gateways) gateway.disconnectMatchingLocalCallers(test)
     if (core.phase.isClosed) return Promise.resolve([])
     return new Promise(done => {
       const outcomes = new Map<string, boolean>()
@@ -116,6 +116,8 @@ export class DismissalExchange implements ClusterDismissals {
   dismissCallers(kinds: readonly string[], keys: readonly string[] | undefined): void {
     const named = keys && new Set(keys)
     for (const gateway of this.gateways)
-      gateway.dismissLocalCallers((who, key) => kinds.includes(who['~identity']) && (named?.has(key()) ?? true))
+      gateway.disconnectMatchingLocalCallers(
+        (who, key) => kinds.includes(who['~identity']) && (named?.has(key()) ?? true),
+      )
   }
 }

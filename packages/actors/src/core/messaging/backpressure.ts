@@ -122,7 +122,9 @@ export class Backpressure {
   /** The bytes that are queued on this thread for an actor, or for other actors on that actor's thread. */
   #bytesQueuedFor(to: Address): number {
     const { platform, routes } = this.#core
-    return to.cell !== undefined ? 0 : (to.route?.heldBytes ?? 0) + (platform.backlogTo?.(routes.threadIdOf(to)) ?? 0)
+    return to.cell !== undefined
+      ? 0
+      : (to.route?.heldBytes ?? 0) + (platform.bytesQueuedForThread?.(routes.threadIdOf(to)) ?? 0)
   }
   /** Charges the previous message by the growth of its queue, as a message's size is known only once it is sent. */
   #chargePreviousSend(to: Address, key: string | undefined): void {

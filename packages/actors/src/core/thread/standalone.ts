@@ -57,7 +57,7 @@ export function standaloneNodeList(core: JoinableThread): ClusterView['nodes'] {
     dismissals: {
       gateways,
       dismiss(_kind, test) {
-        for (const gateway of gateways) gateway.dismissLocalCallers(test)
+        for (const gateway of gateways) gateway.disconnectMatchingLocalCallers(test)
         return Promise.resolve([])
       },
     },

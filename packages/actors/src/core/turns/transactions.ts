@@ -23,7 +23,9 @@ export interface ActorTransactions extends TransactionGate {
   /** The ids of the children and goroutines whose turns were taken back. Their messages are dropped. */
   readonly disowned: ReadonlySet<string> | undefined
   /** Guards a persistent actor's `ctx.state` against changes by readonly handlers, and by code outside its turn. */
-  readonly lateChanges: { stateForRunningCode(): unknown; checkAssignment(isReading: boolean): void } | undefined
+  readonly lateChanges:
+    | { stateForRunningCode(): unknown; throwIfStateNotAssignable(isReading: boolean): void }
+    | undefined
   /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
   admits(queue: Mailbox): boolean
   /** Takes back a turn that the core has ended while its handler awaits. The actor starts no other on this thread. */

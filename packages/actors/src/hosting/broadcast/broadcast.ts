@@ -19,7 +19,7 @@ import { hasImportedBehavior, nodeProxy, OWN_NODE_KEY } from '../per-node/node-p
 import type { HostingThread } from '../thread.ts'
 import { BROADCAST_TO_KEYS, BROADCAST_TO_SHARDS, oneKeyPerShard } from './shard-keys.ts'
 import { broadcastToPool } from './pool-broadcast.ts'
-import { type MemberReply, ReplyStream, stopCollector } from './reply-stream.ts'
+import { type MemberReply, ReplyStream, stopBroadcastReplyCollector } from './reply-stream.ts'
 
 type MethodOf<B> = keyof ProtocolOf<B> & string
 type ResultOf<B, M extends MethodOf<B>> = ProtocolOf<B>[M] extends (...args: never[]) => infer R ? ReplyOf<R> : never
@@ -113,14 +113,14 @@ function sendBroadcast(
     throw refuse('tells between persistent actors are stored, and a broadcast cannot be; ask, or tell each key')
   // A broadcast uses the protocol of the group's forwarding actor, as the keys' handler options do not apply to it.
   const via = (key: string): RoutedRef =>
-    new RoutedRef(group, group.protocol, key, owner, { ...limits, onLateReply: stopCollector })
+    new RoutedRef(group, group.protocol, key, owner, { ...limits, onLateReply: stopBroadcastReplyCollector })
   const { routers } = groupOf(group)
   const shards = routers.length
   const request = [BROADCAST_TO_KEYS, ...call]
-  if (shards === 0 && isAsk) stream.addAllShards(via('').askUnknown(FLUSH, [BROADCAST_TO_SHARDS, ...request]))
+  if (shards === 0 && isAsk) stream.addRepliesOfAllShards(via('').askUnknown(FLUSH, [BROADCAST_TO_SHARDS, ...request]))
   else if (shards === 0) via('').tellUnknown(FLUSH, [BROADCAST_TO_SHARDS, ...request])
   for (const [shard, key] of oneKeyPerShard(shards).entries()) {
-    if (isAsk) stream.addShard(shard, routers[shard]!.id, via(key).askUnknown(FLUSH, request))
+    if (isAsk) stream.addRepliesOfShard(shard, routers[shard]!.id, via(key).askUnknown(FLUSH, request))
     else via(key).tellUnknown(FLUSH, request)
   }
   return stream

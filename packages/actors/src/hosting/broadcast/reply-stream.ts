@@ -42,7 +42,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
   #replies: MemberReply<unknown>[] = []
   /** The number of nodes and shards from which replies to the broadcast are still expected. */
   #unfinishedSourceCount = 0
-  #runningFetchCount = 0
+  #runningReplyFetchCount = 0
   #status: 'unread' | 'reading' | 'closed' = 'unread'
   #failure: { readonly error: unknown } | undefined = undefined
   #wakeReader: (() => void) | undefined = undefined
@@ -68,7 +68,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     )
   }
   /** Adds one shard's replies to the stream. `id` is the shard asked; if it is lost, its replacement may answer. */
-  addShard(shard: number, id: string, answer: Promise<unknown>): void {
+  addRepliesOfShard(shard: number, id: string, answer: Promise<unknown>): void {
     const name = `shard ${shard} of '${this.#group}'`
     const read = async (collected: ShardBroadcastReply | undefined): Promise<void> => {
       if (collected === undefined) throw new BehaviorUnavailable(`${name}: ${SHARD_TOO_OLD_MESSAGE}`, { ran: 'no' })
@@ -80,12 +80,16 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     )
   }
   /** Adds all shards' replies to the stream. `answer` comes from the actor that forwarded the broadcast to them. */
-  addAllShards(answer: Promise<unknown>): void {
+  addRepliesOfAllShards(answer: Promise<unknown>): void {
     const read = (collected: ShardBroadcastReply): Promise<void> =>
       this.#readCollector(collected, false, outcomes => {
         for (const { key, value, error } of outcomes) {
           const shard = slotOf(key, collected.count)
-          this.addShard(shard, collected.shardIds[shard]!, error ? Promise.reject(error) : Promise.resolve(value))
+          this.addRepliesOfShard(
+            shard,
+            collected.shardIds[shard]!,
+            error ? Promise.reject(error) : Promise.resolve(value),
+          )
         }
       })
     this.#trackReplySource((answer as Promise<ShardBroadcastReply>).then(read), error => (this.#failure = { error }))
@@ -117,7 +121,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
         if (isPaced && isWanted())
           await new Promise<void>(fetch => (this.#waitingFetches.push(fetch), this.#wakeReader?.()))
         if (!isWanted()) break
-        const batch = await ask.take().finally(() => isPaced && (this.#runningFetchCount--, this.#wakeReader?.()))
+        const batch = await ask.take().finally(() => isPaced && (this.#runningReplyFetchCount--, this.#wakeReader?.()))
         take(batch.outcomes)
         this.#wakeReader?.()
         count -= batch.outcomes.length
@@ -127,7 +131,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       throw withRan(error, 'unknown') // the keys have had the call
     } finally {
       this.#collectors.delete(collector)
-      if (count > 0) stopCollector({ collector })
+      if (count > 0) stopBroadcastReplyCollector({ collector })
     }
   }
 
@@ -138,8 +142,8 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       while (this.#unfinishedSourceCount > 0 || this.#replies.length > 0) {
         for (
           ;
-          this.#runningFetchCount < MAX_CONCURRENT_FETCHES && this.#waitingFetches.length > 0;
-          this.#runningFetchCount++
+          this.#runningReplyFetchCount < MAX_CONCURRENT_FETCHES && this.#waitingFetches.length > 0;
+          this.#runningReplyFetchCount++
         )
           this.#waitingFetches.shift()!()
         if (this.#replies.length === 0)
@@ -155,7 +159,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     } finally {
       this.#status = 'closed'
       for (const fetch of this.#waitingFetches.splice(0)) fetch()
-      for (const collector of this.#collectors) stopCollector({ collector })
+      for (const collector of this.#collectors) stopBroadcastReplyCollector({ collector })
     }
   }
   /** Throws if the whole broadcast has failed. Otherwise tells the collector actors that the reader is still there. */
@@ -184,7 +188,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
 }
 
 /** Stops the actor that collects a broadcast's replies, given a router's answer, even one that has come too late. */
-export function stopCollector(answer: unknown): void {
+export function stopBroadcastReplyCollector(answer: unknown): void {
   const collector = (answer as ShardBroadcastReply | undefined)?.collector
   if (collector !== undefined)
     unowned(collector)

@@ -50,7 +50,7 @@ export function reportMissedEvents(ctx: Sends, ref: AnyRef, isHandover: boolean)
 }
 
 /** Cancels and returns the timers that handlers have set in a key's local actor. A timer that is already due stays. */
-export function takeTimers(ctx: Sends, ref: AnyRef): TimerData[] {
+export function takeTimersForHandover(ctx: Sends, ref: AnyRef): TimerData[] {
   const extra = localCell(ctx, ref)?.extra
   return [...(extra?.timers?.values() ?? [])].flatMap(timer => {
     const data = timer.data()
@@ -64,7 +64,7 @@ export function takeTimers(ctx: Sends, ref: AnyRef): TimerData[] {
  * Sets the timers taken over from another replica in a key's local actor, once it has started. Each is dropped if the
  * actor's `started` hook has set a timer for the same handler.
  */
-export function adoptTimers(ctx: Sends, ref: AnyRef, all: readonly TimerData[]): void {
+export function setTimersFromOtherReplica(ctx: Sends, ref: AnyRef, all: readonly TimerData[]): void {
   const cell = localCell(ctx, ref)
   if (cell === undefined) return
   const extra = cell.ensureExtra()

@@ -11,7 +11,7 @@ import type { Cell } from '../../core/turns/cell.ts'
 import { receiver, type Sends } from '../host.ts'
 
 /** Returns a lock server's key or registered name. Undefined if it has neither, or if its leases are stored durably. */
-function leaseServerNameOf({ extra }: Cell): string | undefined {
+function inMemoryLockServerNameOf({ extra }: Cell): string | undefined {
   if (extra === undefined || extra.recorded !== undefined || extra.transactions !== undefined) return undefined
   return extra.as?.id ?? extra.name
 }
@@ -19,7 +19,7 @@ function leaseServerNameOf({ extra }: Cell): string | undefined {
 /** Returns how many ms the leases of a lock server's predecessors may still last. `longest` is its own lease limit. */
 export function earlierLeases(ctx: Sends, longest: number): number | Promise<number> {
   const { core, cell } = receiver(ctx)
-  const name = leaseServerNameOf(cell!)
+  const name = inMemoryLockServerNameOf(cell!)
   if (name === undefined) return 0
   const lostMs = cell!.extra!.as === undefined ? 0 : core.takeover.lastLossAt + longest - core.platform.now()
   const args = [name, cell!.address.id, longest] as const
@@ -28,9 +28,9 @@ export function earlierLeases(ctx: Sends, longest: number): number | Promise<num
   return answer.then(ms => Math.max(lostMs, ms as number))
 }
 /** Tells all nodes that a lock server grants leases of up to `ms`, or has ended with leases that last for `ms`. */
-export function reportLeases(ctx: Sends, ms: number, hasEnded: boolean): void {
+export function announceLockLeaseDuration(ctx: Sends, ms: number, hasEnded: boolean): void {
   const { core, cell } = receiver(ctx)
-  const name = leaseServerNameOf(cell!)
+  const name = inMemoryLockServerNameOf(cell!)
   if (name !== undefined && (cell!.extra!.as === undefined || (hasEnded && ms > 0)))
     core.leaseServers.report(name, cell!.address.id, ms, hasEnded)
 }

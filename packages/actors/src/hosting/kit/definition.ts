@@ -63,7 +63,7 @@ export interface KeyedHostBehaviors {
 }
 
 /** Returns this thread's forwarding actor for a group. Its `open` replies with the settings once the group runs. */
-export function localProxy(
+export function groupProxyOnThisThread(
   by: Sends,
   { proxy }: KeyedHostBehaviors,
   group: string,

@@ -15,7 +15,7 @@ import { checkCanUpgradeOlderNodes } from '../nodes/node-facts.ts'
 import { namesIn } from '../recording/recorded.ts'
 import { isEqualValue } from '../values.ts'
 import { defineCoordinator, nodesForRouters } from './coordinator.ts'
-import { type GroupSettings, type KeyedHostBehaviors, type KeyedHost, localProxy } from './definition.ts'
+import { type GroupSettings, type KeyedHostBehaviors, type KeyedHost, groupProxyOnThisThread } from './definition.ts'
 import { defineProxy } from './proxy.ts'
 import { defineRouter } from './router.ts'
 
@@ -79,7 +79,9 @@ function defineHostedGroup<B extends AnyBehavior>(
     if (nodes.length === 0) throw new BehaviorUnavailable(`${call}: no node that hosts actors has imported it`)
     for (const router of routers) definition.place?.(router, nodes, options) // a mistake in it rejects this spawn
     await openStoreFor(system, inner, group)
-    const running = await localProxy(system, parts, group).with({ deadline: OPEN_DEADLINE_MS }).ask.open(settings)
+    const running = await groupProxyOnThisThread(system, parts, group)
+      .with({ deadline: OPEN_DEADLINE_MS })
+      .ask.open(settings)
     if (running.behavior !== inner.name || !isEqualValue(system, running.options, options))
       throw new InvalidCall(`${call}: a group of this name exists, with another behavior or other options`)
     const handle = keyed(system, inner, parts.proxy, group)

@@ -72,7 +72,7 @@ async function forwardToRouter(
   const { settings } = state.table!
   let index: number
   try {
-    index = routerIndex(parts, settings, key)
+    index = routerIndexForKey(parts, settings, key)
   } catch (error) {
     const [method, ...args] = handler === 'route' ? rest : ['stop']
     return refuseCall(ctx, `${state.group}/${key}`, method as string, args, error)
@@ -86,7 +86,7 @@ async function forwardToRouter(
   ctx.forward(routers[index]!, handler as 'route', key, ...(rest as [string]))
   direct(ctx, routers, next => {
     try {
-      return routerIndex(parts, settings, next)
+      return routerIndexForKey(parts, settings, next)
     } catch {
       return routers.length // no router, so the message comes here, and is turned away
     }
@@ -94,7 +94,7 @@ async function forwardToRouter(
   return undefined
 }
 
-function routerIndex(
+function routerIndexForKey(
   { definition }: KeyedHostBehaviors,
   { group, routers, options }: GroupSettings,
   key: string,

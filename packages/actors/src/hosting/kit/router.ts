@@ -21,13 +21,13 @@ import { retry } from '../retry.ts'
 import { handOver } from '../routing/hand-over.ts'
 import { isGone, registerRouter, stopOrphans } from '../routing/routing.ts'
 import { turnAway } from '../routing/turn-away.ts'
-import { type GroupSettings, type KeyedHostBehaviors, localProxy, refuseCall } from './definition.ts'
+import { type GroupSettings, type KeyedHostBehaviors, groupProxyOnThisThread, refuseCall } from './definition.ts'
 import { isRepeatedCall, type IdempotentCallTable, recordCallOutcome, runCallOnce } from './keyed-calls.ts'
 
 /** After a router has moved, the delay between its attempts to move its keys' remaining actors to its new thread. */
-const ACTOR_FETCH_RETRY_MS = 1_000
+const MOVE_ACTORS_TO_ROUTER_RETRY_MS = 1_000
 /** The rules of a router's forwarding handlers: they interleave, and only the forwarded ask's own deadline applies. */
-const FORWARDING_HANDLER_RULES = { interleave: true, deadline: Infinity }
+const FORWARDING_HANDLER_OPTIONS = { interleave: true, deadline: Infinity }
 
 type Actor = Ref<Record<string, (...args: unknown[]) => unknown>>
 interface RouterState extends IdempotentCallTable {
@@ -63,10 +63,10 @@ export function defineRouter(meta: ImportMeta, parts: KeyedHostBehaviors): Keyed
       settled: recordCallOutcome,
     },
     options: {
-      route: FORWARDING_HANDLER_RULES,
-      stopKey: FORWARDING_HANDLER_RULES,
-      ended: FORWARDING_HANDLER_RULES,
-      settled: FORWARDING_HANDLER_RULES,
+      route: FORWARDING_HANDLER_OPTIONS,
+      stopKey: FORWARDING_HANDLER_OPTIONS,
+      ended: FORWARDING_HANDLER_OPTIONS,
+      settled: FORWARDING_HANDLER_OPTIONS,
     },
     supervision: { onFault: 'resume' }, // a restart would forget the actors
   }))
@@ -99,7 +99,7 @@ async function start(
   for (const [key, child] of carriedKeys(ctx)) registerKeyActor(ctx, key, child)
   ctx.elapsed() // starts the clock, which says for how long the router has known all idempotency keys
   registerRouter(ctx, keyed(ctx, inner, parts.proxy, group))
-  localProxy(ctx, parts, group).tell.open(settings)
+  groupProxyOnThisThread(ctx, parts, group).tell.open(settings)
   keyGate(ctx, group, persistentName(inner) === undefined ? 'memory' : 'stored').putBackAll()
   await openStoreFor(ctx, inner, group)
   // A router that has lost its state stops its former actors on other threads, so that no key gets two actors.
@@ -111,7 +111,7 @@ async function start(
     while (actors.length > 0) if ((await fetchKeys(ctx, actors.splice(-MAX_BATCH_KEYS))) !== 'done') isDone = false
     return isDone
   }
-  retry({ every: ACTOR_FETCH_RETRY_MS, signal }, fetchAll).catch(() => {}) // the router has moved again, or has ended
+  retry({ every: MOVE_ACTORS_TO_ROUTER_RETRY_MS, signal }, fetchAll).catch(() => {}) // the router has moved again, or has ended
 }
 function registerKeyActor(ctx: RouterContext, key: string, actor: Actor): void {
   ctx.state.actors.set(key, actor)
@@ -135,7 +135,7 @@ function route(
     if (actors.get(key)?.id === args[0]) return gate.hold(ctx, queueKeyForReturnedMessages(key))
     ;[, method, ...args] = args as [string, string, ...unknown[]]
   }
-  if (gate.tryQueueBehindSpilled(ctx, key)) return undefined
+  if (gate.tryAppendToKeyOverflow(ctx, key)) return undefined
   // The key's actor may have stayed behind when the router moved, on a node that is now lost.
   if (actors.has(key) && isGone(ctx, actors.get(key)!)) ending.add(key)
   if (ending.has(key)) return gate.hold(ctx, key)
@@ -162,7 +162,7 @@ function route(
 /** Stops a key's actor. The request is set aside until the actor has ended, then handled again, and replies then. */
 function stopKey(ctx: RouterContext, { group }: GroupSettings, key: string, drain: boolean): void {
   const [actor, gate] = [ctx.state.actors.get(key), keyGate(ctx, group)]
-  if (gate.tryQueueBehindSpilled(ctx, key)) return
+  if (gate.tryAppendToKeyOverflow(ctx, key)) return
   if (actor === undefined) return void (gate.has(key) && gate.parks(ctx, key))
   if (holdKey(ctx.state, key, actor.id)) actor.stop({ drain }).catch(() => {}) // the watch reports the end
   gate.hold(ctx, key)

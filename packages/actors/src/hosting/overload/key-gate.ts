@@ -52,7 +52,7 @@ type KeyStorage = 'memory' | 'stored' | 'evictable'
 /** What `keyGate` gives the router of a group. */
 export interface RouterGate {
   /** Call first for each message. True if it had to join older ones in the overflow queue; the turn must then end. */
-  tryQueueBehindSpilled(ctx: Sends, key: string): boolean
+  tryAppendToKeyOverflow(ctx: Sends, key: string): boolean
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
   /** Sets the current message aside until `release` or `reject`, off the heap if memory is short. End the turn next. */
@@ -66,7 +66,7 @@ export interface RouterGate {
   /** Returns the keys whose messages the router has set aside, until their actors can take them. */
   keysWithParkedMessages(): Iterable<string>
   /** True while messages wait in the overflow queue, where a new message for any key might overtake them. */
-  readonly hasSpilledMessages: boolean
+  readonly hasMessagesInOverflowQueue: boolean
   /** Returns the key's messages to the router, which may then wake it. */
   release(key: string): void
   /** Counts a key as waking until the returned function is called, for one that takes its memory later. */
@@ -127,7 +127,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   keysWithParkedMessages(): Iterable<string> {
     return this.#latest.keys()
   }
-  get hasSpilledMessages(): boolean {
+  get hasMessagesInOverflowQueue(): boolean {
     return this.#spillQueue !== undefined
   }
   hasMessageFrom(isSender: (from: From) => boolean): boolean {
@@ -140,23 +140,23 @@ export class KeyGate implements RouterGate, ParkedMessages {
     return done
   }
 
-  tryQueueBehindSpilled(ctx: Sends, key: string): boolean {
+  tryAppendToKeyOverflow(ctx: Sends, key: string): boolean {
     if (this.#spillQueue?.hasOlderMessageFor(key, turnOf(ctx)) !== true) return false
-    this.#spillTurnMessage(turnOf(ctx), key)
+    this.#moveMessageToOverflowQueue(turnOf(ctx), key)
     return true
   }
-  #spillTurnMessage(turn: Turn, key: string): void {
+  #moveMessageToOverflowQueue(turn: Turn, key: string): void {
     const cell = this.#cell
     if (this.#spillQueue === undefined) {
       const spill = (this.#spillQueue = new SpillQueue(cell, head => this.#queueFor(head)))
-      cell.core.later(POLL_MS, () => this.#returnSpilledToRouter(spill))
+      cell.core.later(POLL_MS, () => this.#drainOverflowQueueToRouter(spill))
     }
     this.#spillQueue.add(key, turn)
     turn.forwarded()
     if (cell.core.platform.budget.words[NEARLY_FULL_FLAG_INDEX] !== 0) cell.core.backpressure.markBacklogged(cell)
   }
   /** Moves messages from the overflow queue back to the router in batches, until none is left. */
-  #returnSpilledToRouter(spill: SpillQueue): void {
+  #drainOverflowQueueToRouter(spill: SpillQueue): void {
     if (spill !== this.#spillQueue) return
     if (spill.messages.count === 0) return void (this.#spillQueue = undefined)
     const { core, status } = this.#cell
@@ -165,7 +165,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
       spill.returnBatchToRouter(OVERFLOW_REQUEUE_BATCH_SIZE, memory.maxParkedBytes - memory.parkedBytes)
       this.#proceed()
     }
-    const again = (): void => this.#returnSpilledToRouter(spill)
+    const again = (): void => this.#drainOverflowQueueToRouter(spill)
     if (this.#cell.queued) void core.platform.yieldToEventLoop().then(again)
     else core.later(POLL_MS, again)
   }
@@ -193,7 +193,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
     const maxBytes = (turn.asker === undefined ? 1 : 1 + CROWDED_SHARE) * memory.maxParkedBytes
     // A message back from the overflow queue is older than all still in it, so it stays here even beyond the limit.
     if (memory.parkedBytes > maxBytes && this.#spillQueue?.hasReturned(turn) !== true) {
-      this.#spillTurnMessage(turn, key)
+      this.#moveMessageToOverflowQueue(turn, key)
       return undefined
     }
     const { from, argument, bytes } = turn
@@ -231,7 +231,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   #putBack(key: string): void {
     for (const message of newestFirst(this.#latest.get(key))) {
       this.#queueFor(message.head).unshift(message, message.bytes, message.trace)
-      this.#spillQueue?.markReturned(message)
+      this.#spillQueue?.markRequeuedAtRouter(message)
       this.#remove(message)
     }
     this.#latest.delete(key)

@@ -24,7 +24,7 @@ export class SpillQueue {
   /** For each message in the overflow queue: the hash bucket of its key. */
   readonly #keyBucketPerMessage: PackedQueue<never>
   /** The messages that have gone back to the router, and so are older than all that are still in the overflow queue. */
-  readonly #returnedMessages = new WeakSet<object>()
+  readonly #messagesRequeuedAtRouter = new WeakSet<object>()
 
   /** Creates the overflow queue of a router. `queueFor` returns the router's own queue for a message's header. */
   constructor(cell: Cell, queueFor: (head: number) => Mailbox) {
@@ -39,10 +39,10 @@ export class SpillQueue {
     return this.#countByKeyBucket[slotOf(key, KEY_HASH_BUCKETS)]! > 0 && !this.hasReturned(message)
   }
   hasReturned(message: TakenMessage): boolean {
-    return this.#returnedMessages.has(identityOf(message))
+    return this.#messagesRequeuedAtRouter.has(identityOf(message))
   }
-  markReturned(message: TakenMessage): void {
-    this.#returnedMessages.add(identityOf(message))
+  markRequeuedAtRouter(message: TakenMessage): void {
+    this.#messagesRequeuedAtRouter.add(identityOf(message))
   }
   add(key: string, { head, from, argument, bytes }: SizedMessage): void {
     const slot = slotOf(key, KEY_HASH_BUCKETS)
@@ -53,20 +53,20 @@ export class SpillQueue {
 
   /** Moves a batch of the oldest overflow messages back to the router, unless it still has the previous batch. */
   returnBatchToRouter(maxCount: number, maxBytes: number): void {
-    if (this.#routerQueues.some(queue => this.#hasReturnedMessageAtFront(queue))) return
+    if (this.#routerQueues.some(queue => this.#startsWithRequeuedMessage(queue))) return
     const { messages } = this
     const keptBytes = messages.bytes - maxBytes
     const batch: SizedMessage[] = []
     while (messages.count > 0 && batch.length < maxCount && messages.bytes >= keptBytes)
       batch.push(this.#withDecodedArguments(this.#shift()))
-    for (const message of batch) this.markReturned(message)
+    for (const message of batch) this.markRequeuedAtRouter(message)
     this.#unshift(batch)
   }
   /** Moves all messages of the overflow queue back into the router's own queues, in order and still serialized. */
   returnAllToRouter(): void {
     const older: SizedMessage[] = []
     for (const queue of this.#routerQueues)
-      while (this.#hasReturnedMessageAtFront(queue)) older.push(takeSizedMessage(queue))
+      while (this.#startsWithRequeuedMessage(queue)) older.push(takeSizedMessage(queue))
     const newer = this.#routerQueues.map(queue => ({ queue, count: queue.count }))
     while (this.messages.count > 0) {
       const message = this.#shift()
@@ -80,7 +80,7 @@ export class SpillQueue {
   get #routerQueues(): Mailbox[] {
     return [this.#cell.mailbox, this.#cell.extra!.interleavedQueue].filter(queue => queue !== undefined)
   }
-  #hasReturnedMessageAtFront(queue: Mailbox): boolean {
+  #startsWithRequeuedMessage(queue: Mailbox): boolean {
     if (queue.count === 0) return false
     return this.hasReturned({ head: queue.peek(), from: queue.peekFrom(), argument: queue.argumentAt(0) })
   }

@@ -46,7 +46,7 @@ type NodeHostContext = Context<NodeHostState, 'ended' | 'restart' | 'invite'>
 
 /** The delay before a `perNode` host restarts its ended actor, and before it retries starting hosts on other nodes. */
 const RETRY_DELAY_MS = 1_000
-const REVIVED_ACTOR_POLL_MS = 5
+const THREAD_RECOVERY_POLL_MS = 5
 
 /** The behavior that each `perNode` host runs. It is kept outside the host's state, as it is not plain data. */
 const behaviorByHostState = new WeakMap<NodeHostState, AnyBehavior>()
@@ -57,8 +57,8 @@ export const nodeHost = behavior(moduleAt(import.meta), {
   async started(ctx, why) {
     pinToNode(ctx)
     behaviorByHostState.set(ctx.state, await behaviorNamed(ctx, ctx.state.settings.names))
-    if (why === 'revived' || why === 'restarted') await adoptRevivedActor(ctx)
-    const actor = why === 'moved' ? undefined : ensureActor(ctx)
+    if (why === 'revived' || why === 'restarted') await findActorAfterThreadLoss(ctx)
+    const actor = why === 'moved' ? undefined : getOrSpawnNodeActor(ctx)
     if (why === 'spawned' && actor !== undefined) await waitUntilStarted(localCell(ctx, actor)!)
     sites(ctx, 'invite')
     ctx.after(0, 'invite')
@@ -66,16 +66,16 @@ export const nodeHost = behavior(moduleAt(import.meta), {
   handlers: {
     route(ctx, node: string, method: string, ...args: unknown[]): void {
       const gate = keyGate(ctx, ctx.state.settings.group)
-      if (method === FLUSH || gate.tryQueueBehindSpilled(ctx, node)) return
+      if (method === FLUSH || gate.tryAppendToKeyOverflow(ctx, node)) return
       if (ctx.state.isEnding) return gate.hold(ctx, node)
-      const actor = ensureActor(ctx)
+      const actor = getOrSpawnNodeActor(ctx)
       return actor === undefined ? turnAway(ctx) : handOver(ctx, actor, method, args)
     },
     /** Stops the node's actor. The request is held until the actor has ended, and replies when it is handled again. */
     stopKey(ctx, node: string, drain: boolean): void {
       const { state } = ctx
       const gate = keyGate(ctx, state.settings.group)
-      if (gate.tryQueueBehindSpilled(ctx, node) || state.actor === undefined) return
+      if (gate.tryAppendToKeyOverflow(ctx, node) || state.actor === undefined) return
       if (!state.isEnding) state.actor.stop({ drain }).catch(() => {})
       state.isEnding = true
       gate.hold(ctx, node)
@@ -86,7 +86,7 @@ export const nodeHost = behavior(moduleAt(import.meta), {
       keyGate(ctx, ctx.state.settings.group).release(sites(ctx)[0]!.name)
       ctx.after(RETRY_DELAY_MS, 'restart')
     },
-    restart: (ctx): void => void ensureActor(ctx),
+    restart: (ctx): void => void getOrSpawnNodeActor(ctx),
     /** Compares a spawn's settings with this `perNode` host's. 'taken': an earlier local spawn had other ones. */
     claim(ctx, settings: NodeSettings): 'same' | 'other' | 'taken' {
       if (!isEqualValue(ctx, settings, ctx.state.settings)) return ctx.state.isClaimed ? 'taken' : 'other'
@@ -126,7 +126,7 @@ function holdKey(state: NodeHostState, _node: string, id: string): boolean {
 }
 
 /** Returns the node's actor, and spawns it if there is none. Undefined if the node is stopping its actors. */
-function ensureActor(ctx: NodeHostContext): AnyRef | undefined {
+function getOrSpawnNodeActor(ctx: NodeHostContext): AnyRef | undefined {
   const { state } = ctx
   const { phase } = receiver(ctx).core
   if (state.actor !== undefined || phase.isStopping || phase.isRetired) return state.actor
@@ -143,9 +143,9 @@ function watchActor(ctx: NodeHostContext, actor: AnyRef): AnyRef {
   return (ctx.state.actor = actor)
 }
 /** After its thread was lost, a `perNode` host restarts empty, and must find its actor, which a checkpoint revived. */
-async function adoptRevivedActor(ctx: NodeHostContext): Promise<void> {
+async function findActorAfterThreadLoss(ctx: NodeHostContext): Promise<void> {
   const { core, cell } = receiver(ctx)
-  while (core.takeover.isReviving) await core.noted(core.sleep(REVIVED_ACTOR_POLL_MS), 'the revival of actors')
+  while (core.takeover.isReviving) await core.noted(core.sleep(THREAD_RECOVERY_POLL_MS), 'the revival of actors')
   const child = [...core.directory].find(({ parent }) => parent?.equals(cell!.address))
   if (child !== undefined) watchActor(ctx, new ActorRef(child.address, cell))
 }

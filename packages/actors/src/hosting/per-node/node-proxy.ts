@@ -72,7 +72,7 @@ function forward(ctx: NodeProxyContext, key: string, handler: string, args: unkn
   const { group, hosts } = ctx.state
   const node = key === OWN_NODE_KEY ? nameOf(core.threadIds.self) : key
   const [gate, host] = [keyGate(ctx, group), hosts.get(node)]
-  if (gate.tryQueueBehindSpilled(ctx, node)) return
+  if (gate.tryAppendToKeyOverflow(ctx, node)) return
   if (host !== undefined && !isGone(ctx, host)) return handOver(ctx, host, handler, [node, ...args])
   gate.hold(ctx, node)
   if (host === undefined && hosts.has(node)) return

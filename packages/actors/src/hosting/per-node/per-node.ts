@@ -46,13 +46,13 @@ export function perNode<I extends unknown[], S, H>(
     announceGroup(system, handle) // first, as the actor may call `ctx.group` in its `started` hook
     await (sites(system)[0]!.hosts === false
       ? startHostsOnOtherNodes(system, settings)
-      : openOnThisNode(system, settings))
+      : startHostOnThisNode(system, settings))
     return handle.at(OWN_NODE_KEY)
   }) as never
 }
 
 /** Starts this node's `perNode` host. A host that another node has started here with other settings is replaced. */
-async function openOnThisNode(system: Opener, settings: NodeSettings): Promise<void> {
+async function startHostOnThisNode(system: Opener, settings: NodeSettings): Promise<void> {
   const name = hostName(settings.group, sites(system)[0]!.id)
   const spawn = (): Promise<Ref<typeof nodeHost>> =>
     spawnRoot(system, nodeHost, settings, { name, pinned: true }).catch((error: unknown) => {

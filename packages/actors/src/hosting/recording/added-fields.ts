@@ -9,17 +9,21 @@ import { type FieldPath, type Fields, fieldsOf, missingFields, valueAt } from '.
 export type FieldDefault = readonly [path: FieldPath, value: unknown]
 
 /** A placeholder for an unknown init argument. It throws if `state()` reads it, or if it is copied. */
-export const UNKNOWN_INIT_PLACEHOLDER: unknown = new Proxy(() => {}, {
+export const UNKNOWN_INIT_ARG_PLACEHOLDER: unknown = new Proxy(() => {}, {
   get() {
     throw new TypeError('the init is not known')
   },
 })
 
 /** A fake init argument that has every property, so that a `state()` that reads its init still reveals its fields. */
-const INIT_WITH_EVERY_PROPERTY: unknown = new Proxy(() => {}, {
+const FAKE_INIT_ARG_WITH_ANY_PROPERTY: unknown = new Proxy(() => {}, {
   get: (_, name) =>
-    name === Symbol.toPrimitive ? () => 0 : name === Symbol.iterator ? () => [].values() : INIT_WITH_EVERY_PROPERTY,
-  apply: () => INIT_WITH_EVERY_PROPERTY,
+    name === Symbol.toPrimitive
+      ? () => 0
+      : name === Symbol.iterator
+        ? () => [].values()
+        : FAKE_INIT_ARG_WITH_ANY_PROPERTY,
+  apply: () => FAKE_INIT_ARG_WITH_ANY_PROPERTY,
 })
 
 export class AddedFields {
@@ -58,9 +62,9 @@ export class AddedFields {
    * Finds the fields that a new `state()` adds, if `compare` could not for lack of the init argument. It tries a fake
    * init with every property and an empty one, and counts only fields that both give. It stores none of their values.
    */
-  findAddedFieldsWithoutInit(state: () => unknown, newState: (init: unknown) => unknown): void {
+  findNewFieldsUsingFakeInitArg(state: () => unknown, newState: (init: unknown) => unknown): void {
     if (this.#initialStateFields !== undefined) return
-    const [first, second = first] = [INIT_WITH_EVERY_PROPERTY, {}].flatMap(init => {
+    const [first, second = first] = [FAKE_INIT_ARG_WITH_ANY_PROPERTY, {}].flatMap(init => {
       try {
         const fresh = newState(init)
         return [

@@ -30,10 +30,10 @@ import { initialStateFactoryOf, shapeOfState } from '../../core/turns/state-copy
 import { type FieldPath, formatPath, isRecord, setField, valueAt } from '../../core/values/fields.ts'
 import { objectsIn } from '../../core/values/objects-in.ts'
 import { receiver, type Sends } from '../host.ts'
-import { AddedFields, type FieldDefault, UNKNOWN_INIT_PLACEHOLDER } from './added-fields.ts'
+import { AddedFields, type FieldDefault, UNKNOWN_INIT_ARG_PLACEHOLDER } from './added-fields.ts'
 import type { Sealed } from './recorded.ts'
 import { type Answered, NotDeterministic, Recording, type Timer, type Wanted, type Watch } from './recording.ts'
-import { ReplicatedTurnValues } from './recorded-values.ts'
+import { ReplicatedTimeAndRandom } from './recorded-values.ts'
 import { recordingContext } from './recording-context.ts'
 import type { Context } from '../../core/context/context.ts'
 
@@ -91,7 +91,7 @@ interface RecordedSnapshotWire extends StateGettersAndPrototypes {
  */
 const HASHED_EVENTS = 8
 /** The largest init argument that a snapshot stores, unless getters need it. A larger one would double its size. */
-const MAX_STORED_INIT_BYTES = 65_536
+const MAX_STORED_INIT_ARGUMENT_BYTES = 65_536
 
 /** The key under which a RecordedActor gives inspection its state and timers. */
 export const recordingOf: unique symbol = Symbol('recording')
@@ -107,7 +107,7 @@ export class RecordedActor {
   readonly #globals: ReplayedGlobals | undefined
   #stateStrings: StringHashes = new Map()
   readonly #addedFields = new AddedFields()
-  #initStatus: 'unknown' | 'small' | 'large' = 'unknown'
+  #initArgumentSize: 'unknown' | 'small' | 'large' = 'unknown'
 
   /** `self` is the ref of the whole replicated actor, by which other actors address this one. Throws InvalidCall. */
   constructor(by: Sends, behavior: AnyBehavior, self: AnyRef) {
@@ -267,7 +267,7 @@ export class RecordedActor {
       ...plain,
       ...shape,
       ...(bare.length > 0 && { bare }),
-      ...((shape?.getters !== undefined || this.#initStatus === 'small') && { init: cell.init }),
+      ...((shape?.getters !== undefined || this.#initArgumentSize === 'small') && { init: cell.init }),
       ...(deleted.length > 0 && { deleted }),
     }
   }
@@ -325,7 +325,7 @@ export class RecordedActor {
     return this.#addedFields.defaults
   }
   /** Set if a new state field needs the unknown init argument: the reason why no handler may change the state yet. */
-  get missingInit(): string | undefined {
+  get missingInitArgumentReason(): string | undefined {
     const [path] = this.#addedFields.fieldsWithoutDefault
     if (path === undefined) return undefined
     return `its data lacks ${formatPath(path)}, and the init from which state() makes the default. Spawn it again with its init. A key gets that with the first call after the nodes have restarted`
@@ -340,33 +340,33 @@ export class RecordedActor {
       this.#addedFields.forget(defaults)
     }
   }
-  /** False after a restore from a snapshot without the actor's init argument, until `offerInit` supplies that. */
+  /** False after a restore from a snapshot that lacks the actor's init argument, until a later spawn supplies it. */
   get hasInit(): boolean {
-    return this.#initStatus !== 'unknown'
+    return this.#initArgumentSize !== 'unknown'
   }
   /** Supplies the init argument of a later spawn. It is used only if the restored snapshot had none. */
-  offerInit(init: unknown): void {
-    if (this.#initStatus !== 'unknown') return
+  setInitArgumentIfUnknown(init: unknown): void {
+    if (this.#initArgumentSize !== 'unknown') return
     this.#setInit(init)
     this.#findAddedFields(this.#createPlainInitialState)
   }
   #setInit(init: unknown): void {
     this.#recording.cell.init = init
-    this.#initStatus = this.seal(init).bytes.length > MAX_STORED_INIT_BYTES ? 'large' : 'small'
+    this.#initArgumentSize = this.seal(init).bytes.length > MAX_STORED_INIT_ARGUMENT_BYTES ? 'large' : 'small'
   }
   #findAddedFields(newState: () => unknown, deleted?: readonly FieldPath[]): void {
     const { cell, behavior } = this.#recording
     const state = (): unknown => plainOf(behavior, cell.state)
     this.#addedFields.compare(state, newState, this.#copy, deleted)
     if (!this.hasInit)
-      this.#addedFields.findAddedFieldsWithoutInit(state, init => plainOf(behavior, behavior.state(init as never)))
+      this.#addedFields.findNewFieldsUsingFakeInitArg(state, init => plainOf(behavior, behavior.state(init as never)))
   }
   readonly #createPlainInitialState = (): unknown => {
     const { cell, behavior } = this.#recording
     return plainOf(
       behavior,
-      this.#initStatus === 'unknown'
-        ? behavior.state(UNKNOWN_INIT_PLACEHOLDER as never)
+      this.#initArgumentSize === 'unknown'
+        ? behavior.state(UNKNOWN_INIT_ARG_PLACEHOLDER as never)
         : initialStateFactoryOf(cell)(),
     )
   }
@@ -420,7 +420,7 @@ export class RecordedActor {
     let failure: Outcome['failure']
     let hasReturned = false
     try {
-      let value = this.#withReplayedValues(at, () => run(ctx))
+      let value = this.#withDeterministicTimeAndRandom(at, () => run(ctx))
       if (value instanceof Settled) value = value.value
       if (isPromise(value)) {
         Promise.resolve(value).catch(() => {}) // avoid an unhandled rejection
@@ -444,11 +444,11 @@ export class RecordedActor {
     ctx.end()
     return { handler: method, answer, wanted: recording.effects, failure }
   }
-  #withReplayedValues({ time, seed }: Moment, run: () => unknown): unknown {
+  #withDeterministicTimeAndRandom({ time, seed }: Moment, run: () => unknown): unknown {
     const globals = this.#globals
     return globals === undefined
       ? run()
-      : globals.during(new ReplicatedTurnValues(globals, this.#recording, time, seed), run)
+      : globals.during(new ReplicatedTimeAndRandom(globals, this.#recording, time, seed), run)
   }
   #notifySubscribers(answer: Answered, isReadonly: boolean): void {
     const { feed } = this.#recording.cell.extra!

@@ -2,10 +2,10 @@
 //
 // Invariant: the numbers are apart from those of `ctx.random()`, which stored logs rely on.
 import type { ReplayedGlobals } from '../../core/platform.ts'
-import { SeededValues } from '../seeded-values.ts'
+import { SeededTimeAndRandom } from '../seeded-values.ts'
 import type { Recording } from './recording.ts'
 
-export class ReplicatedTurnValues extends SeededValues {
+export class ReplicatedTimeAndRandom extends SeededTimeAndRandom {
   readonly #recording: Recording
 
   constructor(globals: ReplayedGlobals, recording: Recording, time: number, seed: number) {

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import { Writable } from 'node:stream'
 import { within } from '../../runtime/offload/time-limit.ts'
 import { requestOf } from '../incoming.ts'
-import { markAsReplayed } from './copies.ts'
+import { tagWithMiddlewareCheck } from './copies.ts'
 
 const RESPONSE_TIMEOUT_MS = 10_000
 /** The body of a synthetic POST that tests access through middleware: no arguments, as middleware may expect JSON. */
@@ -27,10 +27,18 @@ interface ResponseHead {
  * Sends a copy of a real request through the application's middleware, with another method, URL and further headers.
  * Rejects if there is no response in time.
  */
-export type SendReplayedRequest = (method: string, url: string, more: IncomingHttpHeaders) => Promise<ResponseHead>
+export type SendCopyThroughMiddleware = (
+  method: string,
+  url: string,
+  more: IncomingHttpHeaders,
+) => Promise<ResponseHead>
 
 /** Sends request copies through a server's middleware, on the real socket, whose address or certificate it may read. */
-export function createServerReplayer(server: Server, socket: Socket, given: IncomingHttpHeaders): SendReplayedRequest {
+export function requestCopySenderForServer(
+  server: Server,
+  socket: Socket,
+  given: IncomingHttpHeaders,
+): SendCopyThroughMiddleware {
   return (method, url, more) => {
     const headers = headersOf(method, given, more)
     const request = Object.assign(new IncomingMessage(socket), {
@@ -45,19 +53,19 @@ export function createServerReplayer(server: Server, socket: Socket, given: Inco
     })
     if (method === 'POST') request.push(EMPTY_CALL_BODY)
     request.push(null)
-    return dispatch(server, markAsReplayed(request))
+    return dispatch(server, tagWithMiddlewareCheck(request))
   }
 }
 
-export function createHandlerReplayer(
+export function requestCopySenderForFetchHandler(
   handler: (request: Request) => Response | Promise<Response>,
   real: Request,
-): SendReplayedRequest {
+): SendCopyThroughMiddleware {
   const { origin } = new URL(real.url)
   return async (method, url, more) => {
     const headers = headersOf(method, Object.fromEntries(real.headers), more)
     const request = requestOf(origin + url, { method, body: method === 'POST' ? EMPTY_CALL_BODY : null }, headers)
-    const response = await within(RESPONSE_TIMEOUT_MS, Promise.resolve(handler(markAsReplayed(request))))
+    const response = await within(RESPONSE_TIMEOUT_MS, Promise.resolve(handler(tagWithMiddlewareCheck(request))))
     if (response === undefined) throw new Error('the application has not answered')
     response.body?.cancel().catch(() => {})
     const retryAfter = response.headers.get('retry-after') ?? undefined

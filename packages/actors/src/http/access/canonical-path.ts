@@ -13,7 +13,7 @@ export const REDIRECTED_PARAMETER = 'troupe-redirected'
 /** Matches an escaped slash in a key that is safe to decode: one beside `.` or `..` would become a path step. */
 const SAFELY_DECODABLE_SLASH = /(?<!(?:^|%2F)\.\.?)%2F(?!\.\.?(?:%2F|$))/g
 /** The escapes of `$&+,:;=@`. The client leaves these characters as they are in the name of a handler or an event. */
-const HANDLER_NAME_ESCAPES = /%(?:2[46BC]|3[ABD]|40)/g
+const ESCAPED_PUNCTUATION_PATTERN = /%(?:2[46BC]|3[ABD]|40)/g
 /** Matches the usual canonical paths, which need no rewriting. Their keys are words, or email addresses with `%40`. */
 const ALREADY_CANONICAL_PATH = /^[\w-]+\/(?:\w(?:[\w.-]|%40)*\/)?[\w-]+$/
 
@@ -21,7 +21,7 @@ const ALREADY_CANONICAL_PATH = /^[\w-]+\/(?:\w(?:[\w.-]|%40)*\/)?[\w-]+$/
 export function canonicalPath(path: string): string {
   if (ALREADY_CANONICAL_PATH.test(path)) return path
   const [door, ...key] = path.split('/').map(part => encodeURIComponent(decodeSegment(part).toWellFormed()))
-  const name = key.pop()?.replaceAll(HANDLER_NAME_ESCAPES, decodeURIComponent)
+  const name = key.pop()?.replaceAll(ESCAPED_PUNCTUATION_PATTERN, decodeURIComponent)
   if (name === undefined) return door!
   if (key.length === 0) return `${door}/${name}`
   // the keys '', '.' and '..' cannot be URL segments, so they are marked with `@`, which is escaped in all other keys

@@ -14,28 +14,29 @@ import { segmentsOf, MAYBE_NON_CANONICAL_URL } from './canonical-path.ts'
 const NODE_REQUEST_ID_HEADER = 'troupe-carrier'
 
 /** The open node:http requests that were given an id header, by that id. */
-const markedRequestsById = new Map<string, IncomingMessage>()
+const openNodeRequestsByIdHeader = new Map<string, IncomingMessage>()
 const originalUrls = new WeakMap<IncomingMessage, string>()
 /** The path segments that show that a URL may be for a gateway: exposed actors' names, and each base path's end. */
-const gatewaySegments = new Set<string>()
+const gatewayUrlPathSegments = new Set<string>()
 
 /** Tags later requests for feeds, or with non-canonical gateway URLs, with an id that finds their node:http request. */
-export function startMarkingRequests(feedsPath: string, base: string, doors: readonly string[]): void {
-  const isWatching = gatewaySegments.size > 0
-  for (const name of [base, ...doors]) gatewaySegments.add(segmentsOf(name).at(-1)!)
+export function startAddingRequestIdHeaders(feedsPath: string, base: string, doors: readonly string[]): void {
+  const isWatching = gatewayUrlPathSegments.size > 0
+  for (const name of [base, ...doors]) gatewayUrlPathSegments.add(segmentsOf(name).at(-1)!)
   if (isWatching) return
   subscribe('http.server.request.start', message => {
     const { request, response } = message as { request: IncomingMessage; response: ServerResponse }
     const { url = '/' } = request
-    const isUnusual = MAYBE_NON_CANONICAL_URL.test(url) && segmentsOf(url).some(segment => gatewaySegments.has(segment))
+    const isUnusual =
+      MAYBE_NON_CANONICAL_URL.test(url) && segmentsOf(url).some(segment => gatewayUrlPathSegments.has(segment))
     if (!isUnusual && !url.includes(feedsPath)) return
     const id = randomUUID()
     const before = request.headers[NODE_REQUEST_ID_HEADER]
     request.headers[NODE_REQUEST_ID_HEADER] = before === undefined ? id : `${String(before)}, ${id}`
     request.rawHeaders.push(NODE_REQUEST_ID_HEADER, id)
     originalUrls.set(request, url)
-    markedRequestsById.set(id, request)
-    response.once('close', () => markedRequestsById.delete(id))
+    openNodeRequestsByIdHeader.set(id, request)
+    response.once('close', () => openNodeRequestsByIdHeader.delete(id))
   })
 }
 
@@ -43,7 +44,7 @@ export function startMarkingRequests(feedsPath: string, base: string, doors: rea
 export function nodeRequestOf(incoming: Incoming): IncomingMessage | undefined {
   if (incoming.carrier !== undefined) return incoming.carrier
   const ids = incoming.header(NODE_REQUEST_ID_HEADER)?.split(/,\s*/)
-  return ids?.map(id => markedRequestsById.get(id)).findLast(request => request !== undefined)
+  return ids?.map(id => openNodeRequestsByIdHeader.get(id)).findLast(request => request !== undefined)
 }
 /** True if the request has the id header that a node:http server adds, even if its client has disconnected since. */
 export const hasNodeRequestId = (incoming: Incoming): boolean => incoming.header(NODE_REQUEST_ID_HEADER) !== undefined

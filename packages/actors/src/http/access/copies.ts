@@ -30,7 +30,7 @@ type RequestWithMiddlewareCheck = { [MIDDLEWARE_CHECK_KEY]?: MiddlewareCheck } |
 const currentMiddlewareCheck = new AsyncLocalStorage<MiddlewareCheck | undefined>()
 
 /** Tags a synthetic request with the running middleware check, so that the gateway recognizes it when it comes back. */
-export const markAsReplayed = <R extends object>(request: R): R =>
+export const tagWithMiddlewareCheck = <R extends object>(request: R): R =>
   Object.assign(request, { [MIDDLEWARE_CHECK_KEY]: currentMiddlewareCheck.getStore() })
 
 export class ReplayedRequests {
@@ -62,7 +62,7 @@ export class ReplayedRequests {
   /** Answers a request copy that the gateway sent through middleware, or a fake one. Undefined for other requests. */
   answer(incoming: Incoming): HttpAnswer | undefined {
     if (incoming.isMessage === true) return undefined
-    const id = incoming.header(REPLAY_ID_HEADER) ?? findCheckWithoutHeader(incoming)?.id
+    const id = incoming.header(REPLAY_ID_HEADER) ?? middlewareCheckByTagOrContext(incoming)?.id
     if (id === undefined) return undefined
     const check = this.#runningMiddlewareChecks.get(id)
     const headers = { 'cache-control': 'no-store' }
@@ -85,7 +85,7 @@ export class ReplayedRequests {
   }
 }
 
-function findCheckWithoutHeader(incoming: Incoming): MiddlewareCheck | undefined {
+function middlewareCheckByTagOrContext(incoming: Incoming): MiddlewareCheck | undefined {
   const { carrier } = incoming
   const ofCarrier = (carrier as RequestWithMiddlewareCheck)?.[MIDDLEWARE_CHECK_KEY]
   if (ofCarrier !== undefined && incoming instanceof NodeIncoming) return ofCarrier

@@ -46,7 +46,7 @@ export async function enter(request: AuthorizedRequest, options: EnterOptions = 
   if (reply === false || reply === null) throw new Denied(403, 'forbidden', 'this is not for you')
 }
 /** True if an access check (a door's `enter` handler) failed by refusing, not because the actor did not answer. */
-export const isRefusalByEnterHandler = (error: unknown): boolean =>
+export const isRefusalByAccessCheck = (error: unknown): boolean =>
   error instanceof Denied || (error instanceof Error && error.cause instanceof TroupeError && error.cause.ran === 'yes')
 
 /**
@@ -57,7 +57,7 @@ export function createAccessRecheck(request: AuthorizedRequest, session: string 
   let dueAt = performance.now() + ACCESS_RECHECK_INTERVAL_MS
   let isRefused = false
   const note = (error?: unknown): void => {
-    isRefused = isRefusalByEnterHandler(error)
+    isRefused = isRefusalByAccessCheck(error)
     dueAt = isRefused ? Infinity : performance.now() + ACCESS_RECHECK_INTERVAL_MS
   }
   return async () => {

@@ -19,7 +19,7 @@ const KEY_WITH_MERGED_SLASHES = /:\/[^/]+\//
 const withoutExtraSlashes = (key: string): string => key.split(/[/\\]/).filter(Boolean).join('/')
 
 /** Returns `path` with the key from `?troupe-key=`, which proxies leave intact. Throws Denied if the keys disagree. */
-export function withExactKey(path: string, query: string | undefined): string {
+export function pathWithActorKeyFromQuery(path: string, query: string | undefined): string {
   const named = query === undefined ? undefined : EXACT_KEY_IN_QUERY.exec(query)?.[1]
   if (named === undefined) {
     if (path.includes('//') && PATH_WITH_EMPTY_KEY.test(path)) throw notFound()

@@ -156,15 +156,18 @@ const tooMany = (detail: string, retryAfter: number): Denied =>
   new Denied(429, 'too-many-requests', detail, { retryAfter })
 
 /** The seconds after which a caller may try again to open a feed or a stream. */
-const OPEN_RETRY_AFTER_SECONDS = 5
+const STREAM_LIMIT_RETRY_AFTER_SECONDS = 5
 /** Returns the error for a caller who has reached the limit of open feeds or streams. */
-export const openLimitError = (what: 'feeds' | 'streams', limit: number, ran: Ran): Denied =>
-  new Denied(429, 'too-many-requests', `${limit} ${what} are the limit`, { retryAfter: OPEN_RETRY_AFTER_SECONDS, ran })
+export const tooManyFeedsOrStreamsError = (what: 'feeds' | 'streams', limit: number, ran: Ran): Denied =>
+  new Denied(429, 'too-many-requests', `${limit} ${what} are the limit`, {
+    retryAfter: STREAM_LIMIT_RETRY_AFTER_SECONDS,
+    ran,
+  })
 
 /** Counts the open feeds, or the open streams, of each caller and of all. `ran` is that of a refusal. */
 function openCounter(what: 'feeds' | 'streams', limit: readonly [number, number], ran: Ran): CountOpen {
   const byCaller = new Map<string | undefined, number>()
-  const more = { retryAfter: OPEN_RETRY_AFTER_SECONDS, ran }
+  const more = { retryAfter: STREAM_LIMIT_RETRY_AFTER_SECONDS, ran }
   let total = 0
   const change = (callerKey: string | undefined, by: number): void => {
     const count = (byCaller.get(callerKey) ?? 0) + by
@@ -175,7 +178,8 @@ function openCounter(what: 'feeds' | 'streams', limit: readonly [number, number]
   return callerKey => {
     const [each, all] = limit
     if (total >= all) throw new Denied(503, `too-many-${what}`, `${all} ${what} are open already`, more)
-    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each) throw openLimitError(what, each, ran)
+    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each)
+      throw tooManyFeedsOrStreamsError(what, each, ran)
     change(callerKey, 1)
     return () => change(callerKey, -1)
   }

@@ -16,10 +16,10 @@ import type { HttpAnswer } from '../answer.ts'
 import { type Incoming, WebIncoming } from '../incoming.ts'
 import { Denied, notFound } from '../problem.ts'
 import {
-  createHandlerReplayer,
-  createServerReplayer,
+  requestCopySenderForFetchHandler,
+  requestCopySenderForServer,
   originalHeadersOf,
-  type SendReplayedRequest,
+  type SendCopyThroughMiddleware,
 } from './application.ts'
 import {
   canonicalPath,
@@ -40,7 +40,7 @@ const MAX_PASSED = 1_000
 /** The maximum total length of the paths and tokens that one connection remembers as checked. */
 const MAX_MIDDLEWARE_CACHE_CHARS = 2 ** 18
 /** How long a request with an unusually spelled path waits for its middleware check, which may be queued behind it. */
-const NON_CANONICAL_CHECK_TIMEOUT_MS = 2_000
+const ODD_PATH_MIDDLEWARE_TIMEOUT_MS = 2_000
 /** The Retry-After in seconds that a client gets, if the application's middleware answers 429 without one. */
 const DEFAULT_RETRY_AFTER_SECONDS = 5
 
@@ -75,7 +75,7 @@ export type MessageCheck = (method: 'GET' | 'POST', path: string, authorization?
 
 /** How to send copies of one real request through the application's middleware, to check access. */
 interface MiddlewareReplayRoute {
-  readonly send: SendReplayedRequest
+  readonly send: SendCopyThroughMiddleware
   /** The path at which the application has mounted the gateway. */
   readonly mountPath: string
   /** The query of the client's original request, which may hold a token that middleware checks. */
@@ -97,7 +97,7 @@ interface ReplayedRequest {
 export class MiddlewareChecks {
   readonly #deps: MiddlewareDeps
   /** The door and handler names for which a middleware check has passed, or for which a warning has been logged. */
-  readonly #checkedRequestNames = new Set<string>()
+  readonly #endpointsCheckedOrWarnedOf = new Set<string>()
 
   constructor(deps: MiddlewareDeps) {
     this.#deps = deps
@@ -125,15 +125,15 @@ export class MiddlewareChecks {
     query: string | undefined,
   ): Promise<HttpAnswer | undefined> {
     const canonical = canonicalPath(path)
-    const route = this.#replayRouteOf(incoming)
+    const route = this.#routeThroughMiddlewareFor(incoming)
     if (route === 'own') return undefined
     if (route !== 'unknown') {
       const passed = await within(
-        NON_CANONICAL_CHECK_TIMEOUT_MS,
+        ODD_PATH_MIDDLEWARE_TIMEOUT_MS,
         this.#replayThroughMiddleware(route, { method: incoming.method, path: canonical }),
       )
       if (passed !== undefined) return void (incoming.passed = passed.incoming)
-      this.#warnOfUnansweredCheck()
+      this.#warnThatMiddlewareDidNotAnswer()
     }
     if (new URLSearchParams(query).has(REDIRECTED_PARAMETER)) {
       this.#warnOnce(
@@ -156,7 +156,7 @@ export class MiddlewareChecks {
     upgrade: IncomingMessage,
     path: string,
   ): Promise<PassedMiddlewareCheck & { check: MessageCheck }> {
-    const send = createServerReplayer(server, upgrade.socket, upgrade.headers)
+    const send = requestCopySenderForServer(server, upgrade.socket, upgrade.headers)
     const route = { send, mountPath: this.#deps.base, query: queryOfUrl(upgrade.url!) }
     const passed = await this.#replayThroughMiddleware(route, {
       method: 'GET',
@@ -164,12 +164,12 @@ export class MiddlewareChecks {
       subject: 'a WebSocket',
       isUpgrade: true,
     })
-    return { ...passed, check: this.#createMessageCheck(route) }
+    return { ...passed, check: this.#createPerMessageMiddlewareCheck(route) }
   }
   /** Returns the middleware check for the feeds of an event stream, or undefined if they need none. Throws Denied. */
-  feedCheckForStream(incoming: Incoming): MessageCheck | undefined {
-    const route = this.#replayRouteOf(incoming)
-    if (typeof route !== 'string') return this.#createMessageCheck(route)
+  middlewareCheckForEventStream(incoming: Incoming): MessageCheck | undefined {
+    const route = this.#routeThroughMiddlewareFor(incoming)
+    if (typeof route !== 'string') return this.#createPerMessageMiddlewareCheck(route)
     if (route === 'own') return undefined
     // do not warn if the request was tagged with an id: then its client has merely disconnected
     if (!hasNodeRequestId(incoming))
@@ -185,9 +185,9 @@ export class MiddlewareChecks {
   /**
    * Runs an admitted call through the middleware again. Resolves with undefined if there is none. Rejects with Denied.
    */
-  async recheckCall(incoming: Incoming): Promise<Incoming | undefined> {
+  async rerunMiddlewareForCall(incoming: Incoming): Promise<Incoming | undefined> {
     const [path, query] = this.#deps.pathOf(incoming.target)
-    const route = this.#replayRouteOf(incoming)
+    const route = this.#routeThroughMiddlewareFor(incoming)
     if (typeof route === 'string') return undefined
     // `route` already has the query of an HTTP request, but a WebSocket message brings its own
     const copy = { method: 'POST', path: canonicalPath(path), query: incoming.isMessage === true ? query : undefined }
@@ -195,15 +195,15 @@ export class MiddlewareChecks {
   }
 
   /** How to send a request's copy through middleware: 'own' if there is no middleware, 'unknown' if unreachable. */
-  #replayRouteOf(incoming: Incoming): MiddlewareReplayRoute | 'own' | 'unknown' {
+  #routeThroughMiddlewareFor(incoming: Incoming): MiddlewareReplayRoute | 'own' | 'unknown' {
     if (incoming.isLocal === true) return 'own'
     const carrier = nodeRequestOf(incoming)
     const server = (carrier?.socket as { server?: Server } | undefined)?.server
     if (server && (this.#deps.isOwnServer(server) || server.listenerCount('request') === 0)) return 'own'
     const { application } = incoming
     const send = server
-      ? createServerReplayer(server, carrier!.socket, originalHeadersOf(carrier!))
-      : application && createHandlerReplayer(application, incoming.request())
+      ? requestCopySenderForServer(server, carrier!.socket, originalHeadersOf(carrier!))
+      : application && requestCopySenderForFetchHandler(application, incoming.request())
     if (send === undefined) return 'unknown'
     const url = urlOf(incoming)
     return {
@@ -214,7 +214,7 @@ export class MiddlewareChecks {
     }
   }
 
-  #createMessageCheck(route: MiddlewareReplayRoute): MessageCheck {
+  #createPerMessageMiddlewareCheck(route: MiddlewareReplayRoute): MessageCheck {
     const passed = new Map<string, Promise<PassedMiddlewareCheck>>()
     let passedChars = 0
     // the caller is unknown before the middleware has run, so the whole connection gets the rate limit of one caller
@@ -274,12 +274,12 @@ export class MiddlewareChecks {
       route.send(method, queries === '' ? url : `${url}?${queries}`, { ...headers, ...mark }).catch(() => undefined),
     )
     if (head === undefined) {
-      this.#warnOfUnansweredCheck()
+      this.#warnThatMiddlewareDidNotAnswer()
       throw refusalOf(503)
     }
     const { status, cookies, retryAfter } = head
     if (status < 300 && incoming !== undefined) {
-      if (subject !== undefined) this.#checkedRequestNames.add(subject)
+      if (subject !== undefined) this.#endpointsCheckedOrWarnedOf.add(subject)
       if (incoming instanceof WebIncoming) incoming.address ??= route.address
       return { incoming, cookies }
     }
@@ -294,7 +294,7 @@ export class MiddlewareChecks {
       )
     throw refusalOf(status, retryAfterSeconds(retryAfter))
   }
-  #warnOfUnansweredCheck(): void {
+  #warnThatMiddlewareDidNotAnswer(): void {
     this.#warnOnce(
       'no answer',
       'your middleware has not answered the copy of a request. If it lets requests wait for each other, as a session ' +
@@ -302,8 +302,8 @@ export class MiddlewareChecks {
     )
   }
   #warnOnce(subject: string, text: string): void {
-    if (!this.#checkedRequestNames.has(subject)) this.#deps.warn(text)
-    this.#checkedRequestNames.add(subject)
+    if (!this.#endpointsCheckedOrWarnedOf.has(subject)) this.#deps.warn(text)
+    this.#endpointsCheckedOrWarnedOf.add(subject)
   }
 }
 

@@ -61,7 +61,7 @@ export class OpenReplies {
     }
     this.#byTicket.set(ticket, { stream, who, scope: scopeOf(request), isResumable })
     if (request.door.enter !== undefined)
-      stream.checkBeforeEachValue = createAccessRecheck(request, incoming.header(SESSION_HEADER))
+      stream.checkAccessBeforeEachValue = createAccessRecheck(request, incoming.header(SESSION_HEADER))
     if (incoming.isLocal !== true) stream.watchReader()
   }
 

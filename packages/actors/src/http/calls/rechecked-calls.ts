@@ -70,7 +70,7 @@ export class RecheckedCalls {
   }
   async #passesMiddleware({ request }: RunningCall, incoming: Incoming): Promise<boolean> {
     const { admission, middleware } = this.#deps
-    const copy = await middleware.recheckCall(incoming)
+    const copy = await middleware.rerunMiddlewareForCall(incoming)
     return copy === undefined || (await admission.passesAgain(copy, request))
   }
 }

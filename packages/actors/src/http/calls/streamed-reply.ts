@@ -58,7 +58,7 @@ export class ReplyStream implements AsyncIterable<string> {
   #received: FeedMessage | undefined
   #wake: (() => void) | undefined
   /** An access check awaited before each value of a streamed reply. If it rejects, the reply ends with that error. */
-  checkBeforeEachValue: (() => Promise<void>) | undefined
+  checkAccessBeforeEachValue: (() => Promise<void>) | undefined
   /** Called once, when the reply has ended in any way. */
   onEnd: (() => void) | undefined
   /** Called to close the connection of a caller that is cut off. The code that writes to the connection sets it. */
@@ -119,7 +119,7 @@ export class ReplyStream implements AsyncIterable<string> {
     this.#isReceiving = true
     try {
       const { done, value } = await this.#reader.receive()
-      if (done !== true && this.checkBeforeEachValue !== undefined) await this.checkBeforeEachValue()
+      if (done !== true && this.checkAccessBeforeEachValue !== undefined) await this.checkAccessBeforeEachValue()
       this.#received = done === true ? { event: 'end', data: 'true' } : { data: jsonOf(value, 'value') }
     } catch (error) {
       this.#received = { event: 'problem', data: this.#problem(error) }

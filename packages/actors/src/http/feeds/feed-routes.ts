@@ -9,7 +9,7 @@ import { queryArguments } from '../calls/arguments.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { type GatewayFeeds, ReplyIsStream } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
-import { type Limiter, openLimitError } from '../access/limits.ts'
+import { type Limiter, tooManyFeedsOrStreamsError } from '../access/limits.ts'
 import type { MiddlewareChecks } from '../access/middleware.ts'
 import { eventText, HEARTBEAT, isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
 import { LOOPBACK } from '../access/origins.ts'
@@ -24,7 +24,7 @@ export const ALL_FEEDS = 'all.feeds'
 const LOCAL_HEARTBEAT_INTERVAL_MS = 500
 const LOCAL_IDLE_TIMEOUT_MS = 3_000
 /** How often an event stream sends a heartbeat, until each of its feeds has sent its first message. */
-const STARTING_HEARTBEAT_INTERVAL_MS = 1_000
+const FEED_STARTUP_HEARTBEAT_MS = 1_000
 
 /** What the HTTP routes for feeds (clients' live subscriptions) need from their gateway. */
 export interface FeedDeps {
@@ -75,7 +75,7 @@ export class FeedRoutes {
   /** Serves several subscriptions in one response of server-sent events. */
   async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
     const caller = await this.identify(incoming)
-    const check = this.#deps.middleware.feedCheckForStream(incoming)
+    const check = this.#deps.middleware.middlewareCheckForEventStream(incoming)
     const { maxMessageBytes, maxRequestsPerConnection } = this.#deps.limiter
     const subscriptions = parseSubscriptions(parseBody(await incoming.read(maxMessageBytes)), maxRequestsPerConnection)
     const sink = new EventSink(HEARTBEAT)
@@ -88,7 +88,7 @@ export class FeedRoutes {
     if (open === 0) sink.end()
     // send heartbeats while feeds start slowly, or the client would take the silence for a proxy that buffers
     const starting = new Set(subscriptions)
-    const beats = setInterval(() => sink.sendHeartbeat(), STARTING_HEARTBEAT_INTERVAL_MS).unref()
+    const beats = setInterval(() => sink.sendHeartbeat(), FEED_STARTUP_HEARTBEAT_MS).unref()
     sink.onEnd(() => clearInterval(beats))
     // the limit on a caller's feeds also bounds the middleware checks that one request can cause
     const isCounted = caller.json !== undefined || this.#deps.admission.addressOf(incoming) !== undefined
@@ -106,7 +106,7 @@ export class FeedRoutes {
         continue
       }
       if (index >= maxChecked) {
-        send({ event: 'problem', data: this.#deps.problemJson(openLimitError('feeds', maxChecked, 'no')) })
+        send({ event: 'problem', data: this.#deps.problemJson(tooManyFeedsOrStreamsError('feeds', maxChecked, 'no')) })
         continue
       }
       // drop a feed's own authorization header: all feeds of a stream use the stream's token, which middleware has seen

@@ -21,7 +21,7 @@ import { insideOf, isHere } from './labels.ts'
 
 /** How long an operator's request to end an actor waits for that actor's children and `stopping` hook. */
 const ACTOR_END_TIMEOUT_MS = 2_000
-const END_POLL_INTERVAL_MS = 20
+const ACTOR_END_POLL_INTERVAL_MS = 20
 
 export interface CallWire {
   readonly handler: string
@@ -58,8 +58,8 @@ export async function end(cell: Cell): Promise<boolean> {
   if (cell.extra?.run === undefined && (cell.status === 'running' || cell.status === 'starting'))
     beginStopping(cell, 'stopped', undefined)
   else requestStop(cell, false)
-  for (let ms = 0; isHere(cell) && ms < ACTOR_END_TIMEOUT_MS; ms += END_POLL_INTERVAL_MS)
-    await sleep(END_POLL_INTERVAL_MS)
+  for (let ms = 0; isHere(cell) && ms < ACTOR_END_TIMEOUT_MS; ms += ACTOR_END_POLL_INTERVAL_MS)
+    await sleep(ACTOR_END_POLL_INTERVAL_MS)
   return !isHere(cell)
 }
 

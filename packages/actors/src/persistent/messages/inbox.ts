@@ -15,7 +15,7 @@ import type { Activation } from '../activation.ts'
 import { Changes } from '../changes.ts'
 import { publishEvent } from './durable-events.ts'
 import { type CallBody, callOf, senderOf } from './message-body.ts'
-import { FAILING_TELLS_RECEIPT, StoredTellOrder } from './tell-order.ts'
+import { KEY_HAS_FAILING_TELLS_MARKER, StoredTellOrder } from './tell-order.ts'
 import { scheduleOf } from '../reminders/schedule.ts'
 import { dueCall } from '../reminders/stored-reminder.ts'
 import { backoffMs } from '../../client/backoff.ts'
@@ -321,7 +321,7 @@ export class Inbox {
       thread,
     } = this.#activation
     const messages = [this.#failureOf(message, why)]
-    void thread.store.send({ kind: 'commit', group, key, epoch, messages, receipts: [FAILING_TELLS_RECEIPT] })
+    void thread.store.send({ kind: 'commit', group, key, epoch, messages, receipts: [KEY_HAS_FAILING_TELLS_MARKER] })
   }
   #failureOf(message: StoredMessage, error: string): MessageChange {
     const { name, tries } = message
@@ -341,7 +341,7 @@ export class Inbox {
     if (this.#phase !== 'handling') return
     const { cell, core, probation } = this.#activation
     for (const message of this.#page?.values() ?? []) {
-      if (this.order?.tryHold(message) === true) continue
+      if (this.order?.postponeIfBehindFailedTell(message) === true) continue
       this.isHeld = probation?.admits(message.name, () => this.#queueNext()) === false
       if (this.isHeld) return
       try {

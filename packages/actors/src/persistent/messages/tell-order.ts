@@ -23,11 +23,11 @@ import type { Changes } from '../changes.ts'
 import { senderOf } from './message-body.ts'
 
 /** The stored record that marks a key whose tells may be failing. Its name sorts first, so it loads with the key. */
-export const FAILING_TELLS_RECEIPT: Receipt = { name: '!failing', value: '{}', expires: NEVER }
+export const KEY_HAS_FAILING_TELLS_MARKER: Receipt = { name: '!failing', value: '{}', expires: NEVER }
 /** A stored tell that waits behind a failing one is checked again after this time. */
-const HELD_TELL_RECHECK_MS = 600_000
+const BLOCKED_TELL_RECHECK_MS = 600_000
 const MESSAGES_PER_PAGE = 1_000
-const HELD_TELL_REASON = 'it waits behind an earlier tell of its sender that has failed'
+const BEHIND_FAILED_TELL_REASON = 'it waits behind an earlier tell of its sender that has failed'
 
 /** The names of one sender's stored tells, oldest first, each with whether it waits behind a failing one. */
 type SenderQueue = Map<string, boolean>
@@ -50,7 +50,8 @@ export class StoredTellOrder {
   /** Creates the tracker that keeps a starting actor's stored tells in order. Undefined if none can be failing. */
   static of(activation: Activation, { receipts }: Claimed): StoredTellOrder | undefined {
     const mayFail =
-      receipts.some(({ name }) => name === FAILING_TELLS_RECEIPT.name) || activation.probation?.hasSetAside === true
+      receipts.some(({ name }) => name === KEY_HAS_FAILING_TELLS_MARKER.name) ||
+      activation.probation?.hasSetAside === true
     return mayFail ? new StoredTellOrder(activation) : undefined
   }
   /** Creates an empty tell order, for a key in which a stored tell is about to fail for the first time. */
@@ -89,7 +90,9 @@ export class StoredTellOrder {
     }
     this.#isStale = false
     if (!data.isEnded)
-      this.#activation.inbox.recordBookkeeping(changes => this.#releaseHeldTells(this.#senderQueues.values(), changes))
+      this.#activation.inbox.recordBookkeeping(changes =>
+        this.#scheduleUnblockedTells(this.#senderQueues.values(), changes),
+      )
   }
   #areTellsStored(names: readonly string[]): Promise<boolean> {
     const { group, key, thread } = this.#activation
@@ -103,21 +106,21 @@ export class StoredTellOrder {
   }
 
   /** If a stored tell is behind a failing one of the same sender, holds it back and returns true. */
-  tryHold(message: StoredMessage): boolean {
+  postponeIfBehindFailedTell(message: StoredMessage): boolean {
     const { name } = message
     const first = firstTellOf(this.#senderQueues.get(senderOf(message) ?? ''))
     if (first === undefined || name <= first) return false
     this.#addToSenderQueue(message, true)
     const { inbox, data } = this.#activation
     inbox.recordBookkeeping(changes =>
-      changes.changeMessage(hideMessageChange(name, data.now() + HELD_TELL_RECHECK_MS)),
+      changes.changeMessage(changeToPostponeMessage(name, data.now() + BLOCKED_TELL_RECHECK_MS)),
     )
     return true
   }
   /** Puts a tell that has failed at the head of its sender's queue. */
   failed(message: StoredMessage, changes: Changes): void {
     this.#addToSenderQueue(message, false)
-    changes.addReceipt(FAILING_TELLS_RECEIPT)
+    changes.addReceipt(KEY_HAS_FAILING_TELLS_MARKER)
   }
   #addToSenderQueue(message: StoredMessage, isHeld: boolean): void {
     const sender = senderOf(message)
@@ -141,26 +144,26 @@ export class StoredTellOrder {
       shortened.add(line)
       if (line.size === 0) this.#senderQueues.delete(sender)
     }
-    if (shortened.size > 0) this.#releaseHeldTells(shortened, changes)
+    if (shortened.size > 0) this.#scheduleUnblockedTells(shortened, changes)
   }
   /** Once a sender's failing tell is gone, schedules the next batch of the tells that were held back behind it. */
-  #releaseHeldTells(lines: Iterable<SenderQueue>, changes: Changes): void {
+  #scheduleUnblockedTells(lines: Iterable<SenderQueue>, changes: Changes): void {
     const now = this.#activation.data.now()
     for (const line of lines) {
       if (line.values().next().value !== true) continue
       for (const name of line.keys().take(MAX_INBOX_MESSAGES)) {
         line.set(name, false)
-        changes.changeMessage(hideMessageChange(name, now))
+        changes.changeMessage(changeToPostponeMessage(name, now))
       }
     }
-    if (this.#senderQueues.size === 0) changes.addReceipt({ ...FAILING_TELLS_RECEIPT, expires: 0 })
+    if (this.#senderQueues.size === 0) changes.addReceipt({ ...KEY_HAS_FAILING_TELLS_MARKER, expires: 0 })
   }
 }
 
-const hideMessageChange = (name: string, retryAt: number): FailMessage => ({
+const changeToPostponeMessage = (name: string, retryAt: number): FailMessage => ({
   kind: 'fail',
   name,
   tries: 0,
-  error: HELD_TELL_REASON,
+  error: BEHIND_FAILED_TELL_REASON,
   retryAt,
 })

@@ -15,11 +15,11 @@ const FIRST_LIMIT = 64
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
 /** A store whose fastest round trip takes this long is distant, and may always have FIRST_LIMIT open operations. */
-const DISTANT_STORE_ROUND_TRIP_MS = 100
+const HIGH_LATENCY_STORE_THRESHOLD_MS = 100
 /**
  * A nearby store counts as distant once even its unloaded round trip takes this long, which queueing cannot explain.
  */
-const STORE_BECAME_DISTANT_MS = 275
+const RECLASSIFY_AS_HIGH_LATENCY_MS = 275
 /** The store's capacity is estimated from this many recent batches, each extrapolated by at most the factor below. */
 const RECENT_BATCH_COUNT = 8
 const MAX_LOAD_EXTRAPOLATION_FACTOR = 4
@@ -36,14 +36,14 @@ export class StoreLimit {
   /** The store's round trip without queueing: that of the latest batch not slowed by load, or a quicker one since. */
   #unloadedRoundTripMs = Infinity
   /** For each recent batch to a distant store: the load that would have added QUEUE_MS to its round trip. */
-  readonly #measuredCapacities: number[] = []
+  readonly #recentStoreCapacityEstimates: number[] = []
   /** A number of concurrent operations that the store has been shown to handle. It overrides lower estimates. */
-  #safeLoad = 0
+  #provenSafeStoreConcurrency = 0
 
   /** The operations per ms that the store seems able to do. It is Infinity until a load has slowed the store down. */
   get rate(): number {
     if (this.#addedMs === 0) return Infinity
-    return Math.max(this.#load / this.#addedMs, this.#safeLoad / (QUEUE_MS + this.#shortestMs))
+    return Math.max(this.#load / this.#addedMs, this.#provenSafeStoreConcurrency / (QUEUE_MS + this.#shortestMs))
   }
 
   /** The load that would keep the store busy for `ms`, beyond the time that it takes to get there. */
@@ -61,8 +61,8 @@ export class StoreLimit {
     this.#shortestMs = Math.min(this.#shortestMs, ms)
     this.#unloadedRoundTripMs = load === 1 || isFlat ? ms : Math.min(this.#unloadedRoundTripMs, ms)
     const isDistant =
-      this.#shortestMs >= DISTANT_STORE_ROUND_TRIP_MS || this.#unloadedRoundTripMs >= STORE_BECAME_DISTANT_MS
-    this.#safeLoad = isDistant ? this.#recordBatchAndEstimateSafeLoad(load, longestMs) : 0
+      this.#shortestMs >= HIGH_LATENCY_STORE_THRESHOLD_MS || this.#unloadedRoundTripMs >= RECLASSIFY_AS_HIGH_LATENCY_MS
+    this.#provenSafeStoreConcurrency = isDistant ? this.#recordBatchAndEstimateSafeLoad(load, longestMs) : 0
     this.#load += WEIGHT * (load - this.#load)
     this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)
     const grown = Math.max(this.operations, 2 * size)
@@ -70,8 +70,8 @@ export class StoreLimit {
   }
   #recordBatchAndEstimateSafeLoad(load: number, longestMs: number): number {
     const proven = load * Math.min(MAX_LOAD_EXTRAPOLATION_FACTOR, QUEUE_MS / (longestMs - this.#unloadedRoundTripMs))
-    if (this.#measuredCapacities.push(proven) > RECENT_BATCH_COUNT) this.#measuredCapacities.shift()
-    return Math.max(FIRST_LIMIT, ...this.#measuredCapacities)
+    if (this.#recentStoreCapacityEstimates.push(proven) > RECENT_BATCH_COUNT) this.#recentStoreCapacityEstimates.shift()
+    return Math.max(FIRST_LIMIT, ...this.#recentStoreCapacityEstimates)
   }
   /** Work has waited for `ms` while the store had none, so it needs less of the store than was measured. */
   noteIdle(ms: number): void {

@@ -17,7 +17,7 @@ export class StartReminders {
   /** The recurring reminders that had overdue times of an earlier rule at the start, by name. */
   #overdue: Map<string, { readonly rule: string; readonly overdue: Overdue }> | undefined = undefined
   /** The reminders that `started` has set with a relative time, which each activation would postpone. */
-  #relativeReminders: Set<MessageChange> | undefined = undefined
+  #remindersSetWithRelativeTime: Set<MessageChange> | undefined = undefined
   #onCompared: (() => void) | undefined = undefined
   /** The messages that the claim has read, until the hook has ended. */
   #claimed: readonly StoredMessage[] | undefined
@@ -32,7 +32,7 @@ export class StartReminders {
    * kept. `isRelative` is true if the reminder's time counts from now.
    */
   adapt(change: MessageChange, isRelative: boolean): MessageChange {
-    if (this.#activation.isStarting && isRelative) (this.#relativeReminders ??= new Set()).add(change)
+    if (this.#activation.isStarting && isRelative) (this.#remindersSetWithRelativeTime ??= new Set()).add(change)
     if (this.#activation.isStarting) return change
     const entry = this.#overdue?.get(change.name)
     if (entry === undefined || change.kind !== 'remind' || change.rule !== entry.rule) return unlessOver(change)
@@ -88,7 +88,7 @@ export class StartReminders {
       if (change !== undefined) changes.changeMessage(change)
     }
     const then = this.#onCompared
-    this.#held = this.#onCompared = this.#relativeReminders = undefined
+    this.#held = this.#onCompared = this.#remindersSetWithRelativeTime = undefined
     activation.record(changes)
     commits.resume()
     then?.()
@@ -100,7 +100,7 @@ export class StartReminders {
     if (set.kind !== 'remind') return set
     const now = Math.max(this.#activation.data.now(), inbox.sweptAt)
     if (list[0]!.kind === 'delete' && stored.due > now) return unlessOver({ ...set, keepTime: false })
-    const keepsTime = this.#relativeReminders?.has(set) === true && stored.rule === null
+    const keepsTime = this.#remindersSetWithRelativeTime?.has(set) === true && stored.rule === null
     if (keepsTime && stored.due <= now) return undefined
     try {
       const change = rearmed(stored, keepsTime ? { ...set, due: Math.min(stored.due, set.due) } : set, now)

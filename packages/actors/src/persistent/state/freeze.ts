@@ -8,7 +8,7 @@ import { codecNamed, serializerOf } from '../../core/values/sendable.ts'
 import { decode, encode, type RefHooks } from '../../store/values.ts'
 
 /** `Object.freeze` does not reach the contents of a Map or Set, so hidden properties replace their setters. */
-const THROWING_MUTATORS: PropertyDescriptorMap = Object.fromEntries(
+const THROWING_MAP_AND_SET_MUTATORS: PropertyDescriptorMap = Object.fromEntries(
   ['add', 'set', 'delete', 'clear', 'getOrInsert', 'getOrInsertComputed'].map(name => {
     const value = (): never => {
       throw new TypeError(`Cannot call ${name} on a read only object`)
@@ -30,7 +30,7 @@ export function freeze(value: unknown, refs: RefHooks, unfrozen: object[]): void
       freeze(item, refs, unfrozen)
       if (key !== item) freeze(key, refs, unfrozen)
     })
-    if (Object.isExtensible(value)) Object.defineProperties(value, THROWING_MUTATORS)
+    if (Object.isExtensible(value)) Object.defineProperties(value, THROWING_MAP_AND_SET_MUTATORS)
   } else return void (refs.nameOf(value) ?? unfrozen.push(value))
   Object.freeze(value)
 }

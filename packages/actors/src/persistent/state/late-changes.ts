@@ -21,8 +21,8 @@ export class LateChanges {
   readonly #canFreezeState: boolean
   /** The last frozen state, the parts of it that cannot be frozen, and their contents for detecting changes. */
   #frozenState: unknown = undefined
-  #unfrozenParts: object[] = []
-  #unfrozenContents: FlattenedStateContents | undefined = undefined
+  #unfreezableStateObjects: object[] = []
+  #lastSeenUnfreezableContents: FlattenedStateContents | undefined = undefined
   /** Set if code outside the current turn has read `ctx.state`, until the end of that microtask. */
   #stateReadOutsideTurn: { readonly state: unknown } | undefined = undefined
 
@@ -37,8 +37,8 @@ export class LateChanges {
     const { cell, refs } = this.#activation
     if (cell.state === this.#frozenState) return
     this.#frozenState = cell.state
-    if (this.#canFreezeState) freeze(cell.state, refs, (this.#unfrozenParts = []))
-    this.#updateContents()
+    if (this.#canFreezeState) freeze(cell.state, refs, (this.#unfreezableStateObjects = []))
+    this.#detectChangeInUnfreezableState()
   }
   /** Replaces the frozen state by a mutable copy, for a turn that may write. */
   thaw(): void {
@@ -69,39 +69,40 @@ export class LateChanges {
     this.#stateReadOutsideTurn = { state }
     void Promise.resolve().then(() => {
       this.#stateReadOutsideTurn = undefined
-      if (!this.#canFreezeState && transactions.open === foreign && this.#hasChangedFrom(text))
-        foreign.failure = this.#lateChangeError()
+      if (!this.#canFreezeState && transactions.open === foreign && this.#stateJsonDiffersFrom(text))
+        foreign.failure = this.#stateChangedOutsideTurnError()
     })
     return state
   }
   /** Throws if the code that assigns `ctx.state` does not belong to a turn that may write. */
-  checkAssignment(isReading: boolean): void {
+  throwIfStateNotAssignable(isReading: boolean): void {
     const { open, foreign } = this.#activation.transactions
     if (isReading) throw new TypeError('Cannot assign to ctx.state, which is read only')
-    if (open === undefined || open.isImplicit || foreign !== undefined) throw this.#lateChangeError()
+    if (open === undefined || open.isImplicit || foreign !== undefined) throw this.#stateChangedOutsideTurnError()
   }
 
   /** Throws InvalidCall if a readonly turn has changed the state, or has failed with `error` in the attempt. */
-  checkUnchangedAfterRead(handler: string, error: unknown): void {
+  throwIfReadonlyCallChangedState(handler: string, error: unknown): void {
     if (this.#revertChanges() || (error instanceof TypeError && FROZEN_OBJECT_ERROR_PATTERN.test(error.message)))
       throw this.#readonlyViolationError(handler, error)
   }
   /**
    * Throws if a readonly call in a multi-actor transaction has changed the state. `before` is the state's earlier JSON.
    */
-  checkUnchangedAfterJointRead(handler: string, before: string | undefined): void {
-    if (this.#hasChangedFrom(before)) throw this.#readonlyViolationError(handler)
+  throwIfTransactionReadChangedState(handler: string, before: string | undefined): void {
+    if (this.#stateJsonDiffersFrom(before)) throw this.#readonlyViolationError(handler)
   }
   /** Throws if code outside any turn has changed the state, so that the messages it has sent are dropped too. */
-  checkUnchangedBeforeImplicitCommit(): void {
+  throwIfStateChangedOutsideTurn(): void {
     const { cell, storedState } = this.#activation
     const isThawed = this.#canFreezeState && cell.state !== this.#frozenState
-    if (isThawed ? storedState.hasUnsavedChange() === true : this.#revertChanges()) throw this.#lateChangeError()
+    if (isThawed ? storedState.hasUnsavedChange() === true : this.#revertChanges())
+      throw this.#stateChangedOutsideTurnError()
   }
   /** Reverts and logs any change that code outside a turn has made to the state since the last turn. */
   check(): void {
     if (this.#activation.transactions.open?.turn === undefined && this.#revertChanges())
-      this.#activation.data.log('error', `${this.#lateChangeError().message}. The change is rolled back`)
+      this.#activation.data.log('error', `${this.#stateChangedOutsideTurnError().message}. The change is rolled back`)
   }
 
   /** Reverts any change to the frozen state. Returns true if there was one. */
@@ -109,25 +110,25 @@ export class LateChanges {
     const { storedState, ownership, cell } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
     const isFrozen = cell.state === this.#frozenState
-    if (isFrozen ? !this.#updateContents() : this.#canFreezeState) return false
+    if (isFrozen ? !this.#detectChangeInUnfreezableState() : this.#canFreezeState) return false
     const hasChanged = storedState.hasUnsavedChange() === true
     if (hasChanged) storedState.rollBack()
     return hasChanged
   }
   /** True if the state's JSON differs from `before`. False if it always differs, as when `snapshot` uses the clock. */
-  #hasChangedFrom(before: string | undefined): boolean {
+  #stateJsonDiffersFrom(before: string | undefined): boolean {
     const text = this.#activation.storedState.currentText()
     return text !== before && text === this.#activation.storedState.currentText()
   }
   /** Records the state's parts that cannot be frozen. True if they changed since the last call, or are not storable. */
-  #updateContents(): boolean {
+  #detectChangeInUnfreezableState(): boolean {
     const { behavior, cell, refs } = this.#activation
-    if (this.#canFreezeState && this.#unfrozenParts.length === 0) return false
-    const contents = (this.#unfrozenContents ??= new FlattenedStateContents(refs))
+    if (this.#canFreezeState && this.#unfreezableStateObjects.length === 0) return false
+    const contents = (this.#lastSeenUnfreezableContents ??= new FlattenedStateContents(refs))
     try {
-      return contents.update(this.#canFreezeState ? this.#unfrozenParts : [plainOf(behavior, cell.state)])
+      return contents.update(this.#canFreezeState ? this.#unfreezableStateObjects : [plainOf(behavior, cell.state)])
     } catch {
-      this.#unfrozenContents = undefined
+      this.#lastSeenUnfreezableContents = undefined
       return true
     }
   }
@@ -136,7 +137,7 @@ export class LateChanges {
     const problem = `the readonly handler '${handler}' of ${id} has changed the state, which is not allowed`
     return new InvalidCall(`${problem}. Remove readonly, or work on a copy`, { actor: id, cause })
   }
-  #lateChangeError(): TurnEnded {
+  #stateChangedOutsideTurnError(): TurnEnded {
     return new TurnEnded(`the state of ${this.#activation.id} ${CHANGED_OUTSIDE_TURN_MESSAGE}`)
   }
 }

@@ -50,7 +50,7 @@ export class StateTemplate {
       const survey = new StateCopyAnalysis(this.#behavior, state)
       if (survey.getters.length + this.#getterPaths.length > 0) this.#checkGetters(state, survey, newState)
       if (survey.bare.length + this.#nullPrototypePaths.length > 0) this.#checkNullPrototypes(state, survey)
-      if (survey.refs.length + survey.repeats.length > 0) checkRepeatedObjects(survey)
+      if (survey.refs.length + survey.repeats.length > 0) throwIfAliasedOrRefHasOptions(survey)
     } catch (error) {
       throw error instanceof NotSendable ? notStorableError(error.path, error.what, UNSTORABLE_STATE_ADVICE) : error
     }
@@ -82,7 +82,7 @@ export class StateTemplate {
 }
 
 /** Throws NotStorable if the state holds a ref with options, or the same mutable object in two places. */
-function checkRepeatedObjects(survey: StateCopyAnalysis): void {
+function throwIfAliasedOrRefHasOptions(survey: StateCopyAnalysis): void {
   const ref = survey.refs.find(one => plainOptionsOf(one) !== undefined || one.limits!.signal !== undefined)
   if (ref !== undefined) {
     const advice = 'keep the plain ref, and call with() where you use it'

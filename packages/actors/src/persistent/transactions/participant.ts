@@ -17,7 +17,7 @@ import { Expired, InvalidCall, NotSendable, relocated, OVERLOAD, type TroupeErro
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import { Dialogue, type Order, type Report } from './dialogue.ts'
-import { isHandlersOwnRefusal, NotStored } from '../errors.ts'
+import { isRefusalCreatedByThisHandler, NotStored } from '../errors.ts'
 import { Origin } from '../origin.ts'
 import { receiptName } from '../idempotency/receipts.ts'
 import type { Transaction } from '../transaction.ts'
@@ -165,13 +165,13 @@ class Participant implements Asker, AwaitingCall {
     try {
       const transaction = this.#open()
       const before = turn.method.readonly ? activation.storedState.currentText() : undefined
-      const check = (): void => activation.lateChanges?.checkUnchangedAfterJointRead(call.handler, before)
+      const check = (): void => activation.lateChanges?.throwIfTransactionReadChangedState(call.handler, before)
       const run = (): unknown => activation.follow(transaction, () => handler(this.#ctx, ...call.args))
       return { value: await (before === undefined ? run() : Promise.resolve().then(run).finally(check)) }
     } catch (thrown) {
       const error = toRefusal(thrown)
       if (error instanceof NotStored && error.actor === activation.id) this.failAsker(error)
-      if (!isHandlersOwnRefusal(error)) throw error
+      if (!isRefusalCreatedByThisHandler(error)) throw error
       return { refusal: core.failures.tracedRefusal(error, cell.address, call.handler) }
     } finally {
       core.timers.clear(turn)

@@ -7,35 +7,35 @@ import { Codec } from './codec.ts'
 import { MAX_KEPT_BYTES } from './tokens.ts'
 
 /** A byte that starts no msgpack value. Expired buffers are filled with it, so that a late read fails. */
-const POISON_BYTE = 0xc1
+const INVALID_MSGPACK_FILL_BYTE = 0xc1
 
 export class CheckedCodec extends Codec {
   override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): BorrowedEncoding {
-    return toExpiringEncoding(super.borrow(value, shares, apart, isStored))
+    return guardAgainstUseAfterBufferReuse(super.borrow(value, shares, apart, isStored))
   }
   override encodeIntoReusedBuffer(value: unknown, isStored?: boolean): BorrowedEncoding {
-    return toExpiringEncoding(super.encodeIntoReusedBuffer(value, isStored))
+    return guardAgainstUseAfterBufferReuse(super.encodeIntoReusedBuffer(value, isStored))
   }
   override borrowShort(list: readonly unknown[]): BorrowedEncoding | undefined {
     const short = super.borrowShort(list)
-    return short && toExpiringEncoding(short)
+    return short && guardAgainstUseAfterBufferReuse(short)
   }
   override packInto(value: object, target: Uint8Array, at: number): number | BorrowedEncoding {
     const result = super.packInto(value, target, at)
-    if (typeof result !== 'number') return toExpiringEncoding(result)
+    if (typeof result !== 'number') return guardAgainstUseAfterBufferReuse(result)
     currentEncoding?.expire()
     return result
   }
   override transcode(bytes: Uint8Array, start: number, end: number): BorrowedEncoding {
-    return toExpiringEncoding(super.transcode(bytes, start, end))
+    return guardAgainstUseAfterBufferReuse(super.transcode(bytes, start, end))
   }
   override transcodeFlat(bytes: Uint8Array, at: number): BorrowedEncoding {
-    return toExpiringEncoding(super.transcodeFlat(bytes, at))
+    return guardAgainstUseAfterBufferReuse(super.transcodeFlat(bytes, at))
   }
 }
 
 /** An encoded value that the next encoding invalidates. Reading `bytes` then throws, and earlier views hold garbage. */
-class ExpiringEncoding implements BorrowedEncoding {
+class EncodingValidUntilNextEncode implements BorrowedEncoding {
   readonly start: number
   readonly end: number
   readonly sealed: number
@@ -57,15 +57,15 @@ class ExpiringEncoding implements BorrowedEncoding {
   }
 
   expire(): void {
-    if (this.#isCopy) this.#bytes?.fill(POISON_BYTE)
+    if (this.#isCopy) this.#bytes?.fill(INVALID_MSGPACK_FILL_BYTE)
     this.#bytes = undefined
   }
 }
 
-let currentEncoding: ExpiringEncoding | undefined = undefined
+let currentEncoding: EncodingValidUntilNextEncode | undefined = undefined
 
-function toExpiringEncoding(borrowed: BorrowedEncoding): ExpiringEncoding {
-  const loan = new ExpiringEncoding(borrowed)
+function guardAgainstUseAfterBufferReuse(borrowed: BorrowedEncoding): EncodingValidUntilNextEncode {
+  const loan = new EncodingValidUntilNextEncode(borrowed)
   currentEncoding?.expire()
   return (currentEncoding = loan)
 }

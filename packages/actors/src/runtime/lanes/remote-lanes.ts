@@ -108,7 +108,7 @@ export class RemoteLanes {
     return posted
   }
   /** Returns the bytes of the messages that are queued for a thread of another node. */
-  backlogTo(thread: number): number {
+  bytesQueuedForThread(thread: number): number {
     return this.#waiting.get(thread)?.bytes ?? 0
   }
   sentTo(thread: number): number {

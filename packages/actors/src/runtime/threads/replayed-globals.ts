@@ -9,7 +9,7 @@
 import type NodeCrypto from 'node:crypto'
 import { runningCode } from '../../core/actors/running-code.ts'
 import type { ReplayedGlobals, ReplayedValues } from '../../core/platform.ts'
-import { updateNamedImports } from '../time/named-imports.ts'
+import { syncPatchedBuiltinExports } from '../time/named-imports.ts'
 import { originalDateByWrapper } from '../time/outer-date.ts'
 import { asyncContext } from './async-context.ts'
 import { callerOf } from './caller.ts'
@@ -24,7 +24,7 @@ interface TemporalApi {
 }
 
 /** Tags the wrappers of time and random globals. It is inherited, so two copies of this module wrap only once. */
-const REPLAY_WRAPPER_TAG = Symbol('replayed')
+const PATCHED_GLOBAL_TAG = Symbol('replayed')
 const PROMISE_RACE_METHODS = ['race', 'any'] as const
 /** The clocks of `Temporal.Now`, each with the method that converts a ZonedDateTime to its result. */
 const TEMPORAL_CLOCKS = Object.entries({
@@ -48,9 +48,9 @@ let runningWorkflowCount = 0
 /** Restores the global `Date`, after it has been replaced by a getter that gives workflows their recorded time. */
 let restoreDate: (() => void) | undefined
 /** Maps each real or fake `Date` constructor to its wrapper, which gives workflows their recorded time. */
-const replayWrapperByDate = new WeakMap<DateConstructor, DateConstructor>()
+const replayingDateByOriginalDate = new WeakMap<DateConstructor, DateConstructor>()
 
-function currentReplayedValues(): ReplayedValues | undefined {
+function currentReplayedTimeAndRandom(): ReplayedValues | undefined {
   return valuesOfSyncCall ?? (runningWorkflowCount === 0 ? undefined : runningCode(asyncContextHolder).replayed?.())
 }
 
@@ -70,15 +70,16 @@ export const replayedGlobals: ReplayedGlobals = {
   },
   replayUntilMicrotasksDrain() {
     install()
-    replaceDate()
-    for (const name of PROMISE_RACE_METHODS) if (!(REPLAY_WRAPPER_TAG in Promise[name])) wrapToReportRaces(name)
+    makeGlobalDateReplayable()
+    for (const name of PROMISE_RACE_METHODS)
+      if (!(PATCHED_GLOBAL_TAG in Promise[name])) reportPromiseRacesToWorkflows(name)
     runningWorkflowCount++
     void afterMicrotasks().then(endWorkflowReplay)
   },
-  watchRandomBytes() {
+  reportRandomBytesInWorkflows() {
     wrapToReportRandomBytes(crypto, 'getRandomValues')
     if (RANDOM_BYTE_FUNCTIONS.filter(name => wrapToReportRandomBytes(nodeCrypto(), name)).length > 0)
-      updateNamedImports()
+      syncPatchedBuiltinExports()
   },
   // avoids `randomBytes`, which is reported as an error in a workflow, as a replay cannot repeat its result
   newSecret: () => nodeCrypto().generateKeySync('aes', { length: 128 }).export().toString('base64url'),
@@ -90,12 +91,13 @@ const nodeCrypto = (): typeof NodeCrypto => (cryptoModule ??= process.getBuiltin
 
 function install(): void {
   const { Temporal } = globalThis as { Temporal?: unknown }
-  if (Temporal !== undefined) replaceTemporal(Temporal as TemporalApi)
+  if (Temporal !== undefined) makeTemporalNowReplayable(Temporal as TemporalApi)
   const { random } = Math
-  if (!(REPLAY_WRAPPER_TAG in random)) replace(Math, 'random', () => currentReplayedValues()?.random() ?? random())
-  if (!(REPLAY_WRAPPER_TAG in crypto.randomUUID)) replaceUuid(crypto)
-  if (REPLAY_WRAPPER_TAG in nodeCrypto().randomUUID) return
-  if (replaceUuid(nodeCrypto())) updateNamedImports()
+  if (!(PATCHED_GLOBAL_TAG in random))
+    replace(Math, 'random', () => currentReplayedTimeAndRandom()?.random() ?? random())
+  if (!(PATCHED_GLOBAL_TAG in crypto.randomUUID)) makeRandomUuidReplayable(crypto)
+  if (PATCHED_GLOBAL_TAG in nodeCrypto().randomUUID) return
+  if (makeRandomUuidReplayable(nodeCrypto())) syncPatchedBuiltinExports()
 }
 
 /** Removes the getter for the global `Date` after a workflow has run. It slows each use, and can break test mocks. */
@@ -106,7 +108,7 @@ function endWorkflowReplay(): void {
 /** Wraps a source of random bytes, so that its use in a workflow is reported. False if it is wrapped already. */
 function wrapToReportRandomBytes<Name extends string>(owner: Record<Name, AnyFunction>, name: Name): boolean {
   const draw = owner[name]
-  if (REPLAY_WRAPPER_TAG in draw) return false
+  if (PATCHED_GLOBAL_TAG in draw) return false
   return replace(owner, name, function report(...args) {
     if (runningWorkflowCount > 0)
       runningCode(asyncContextHolder).onRandomBytes?.(`crypto.${name}() at ${callerOf(report)}`)
@@ -114,12 +116,12 @@ function wrapToReportRandomBytes<Name extends string>(owner: Record<Name, AnyFun
   })
 }
 
-function replaceTemporal({ Now, Instant }: TemporalApi): void {
+function makeTemporalNowReplayable({ Now, Instant }: TemporalApi): void {
   for (const [name, convert] of TEMPORAL_CLOCKS) {
     const read = Now[name]!
-    if (REPLAY_WRAPPER_TAG in read) continue
+    if (PATCHED_GLOBAL_TAG in read) continue
     replace(Now, name, (...args) => {
-      const values = currentReplayedValues()
+      const values = currentReplayedTimeAndRandom()
       if (values === undefined) return read.apply(Now, args)
       const zoned = Instant.fromEpochMilliseconds(values.now()).toZonedDateTimeISO(args[0] ?? Now.timeZoneId())
       return convert === undefined ? zoned : zoned[convert]!()
@@ -127,7 +129,7 @@ function replaceTemporal({ Now, Instant }: TemporalApi): void {
   }
 }
 
-function wrapToReportRaces(name: (typeof PROMISE_RACE_METHODS)[number]): void {
+function reportPromiseRacesToWorkflows(name: (typeof PROMISE_RACE_METHODS)[number]): void {
   const race = Reflect.get(Promise, name) as (entrants: Iterable<unknown>) => Promise<unknown>
   replace(Promise, name, function (this: PromiseConstructor, entrants: Iterable<unknown>) {
     const result = race.call(this, entrants)
@@ -136,29 +138,33 @@ function wrapToReportRaces(name: (typeof PROMISE_RACE_METHODS)[number]): void {
   })
 }
 
-function replaceUuid(owner: { randomUUID: AnyFunction }): boolean {
+function makeRandomUuidReplayable(owner: { randomUUID: AnyFunction }): boolean {
   const { randomUUID } = owner
-  return replace(owner, 'randomUUID', (...args) => currentReplayedValues()?.uuid() ?? randomUUID.apply(owner, args))
+  return replace(
+    owner,
+    'randomUUID',
+    (...args) => currentReplayedTimeAndRandom()?.uuid() ?? randomUUID.apply(owner, args),
+  )
 }
 
 /** Replaces `owner[name]` by a wrapper that inherits from the original, so that a test's spy keeps its properties. */
 function replace<Name extends string>(owner: Record<Name, AnyFunction>, name: Name, wrapper: AnyFunction): boolean {
-  const value = Object.defineProperty(markAsWrapper(wrapper, owner[name]), 'name', { value: name })
+  const value = Object.defineProperty(tagAsPatchedGlobal(wrapper, owner[name]), 'name', { value: name })
   return Reflect.defineProperty(owner, name, { value, writable: true, configurable: true })
 }
 
-function markAsWrapper<F extends AnyFunction>(wrapper: F, wrapped: object): F {
-  return Object.setPrototypeOf(Object.defineProperty(wrapper, REPLAY_WRAPPER_TAG, { value: true }), wrapped)
+function tagAsPatchedGlobal<F extends AnyFunction>(wrapper: F, wrapped: object): F {
+  return Object.setPrototypeOf(Object.defineProperty(wrapper, PATCHED_GLOBAL_TAG, { value: true }), wrapped)
 }
 
 const globalDateDescriptor = (): { get?: () => DateConstructor } => Object.getOwnPropertyDescriptor(globalThis, 'Date')!
 
-function replaceDate(): void {
+function makeGlobalDateReplayable(): void {
   const found = globalDateDescriptor()
-  if (found.get !== undefined && REPLAY_WRAPPER_TAG in found.get) return
+  if (found.get !== undefined && PATCHED_GLOBAL_TAG in found.get) return
   const outer = Date
   const [read, proxy] = [found.get ?? (() => outer), createReplayingDate(outer)]
-  const get = markAsWrapper(() => (currentReplayedValues() === undefined ? read() : proxy), read)
+  const get = tagAsPatchedGlobal(() => (currentReplayedTimeAndRandom() === undefined ? read() : proxy), read)
   restoreDate = () => {
     if (globalDateDescriptor().get === get) Object.defineProperty(globalThis, 'Date', found)
     restoreDate = undefined
@@ -174,9 +180,9 @@ function replaceDate(): void {
 
 /** Wraps `Date` to give workflows their recorded time. It checks at each call, as a module may keep the wrapper. */
 function createReplayingDate(outer: DateConstructor): DateConstructor {
-  const known = originalDateByWrapper.has(outer) ? outer : replayWrapperByDate.get(outer)
+  const known = originalDateByWrapper.has(outer) ? outer : replayingDateByOriginalDate.get(outer)
   if (known !== undefined) return known
-  const now = (): number => currentReplayedValues()?.now() ?? outer.now()
+  const now = (): number => currentReplayedTimeAndRandom()?.now() ?? outer.now()
   const proxy: DateConstructor = new Proxy(outer, {
     apply: () => new outer(now()).toString(),
     construct: (_, args, subclass) =>
@@ -184,6 +190,6 @@ function createReplayingDate(outer: DateConstructor): DateConstructor {
     get: (_, member) => (member === 'now' ? now : Reflect.get(outer, member)),
   })
   originalDateByWrapper.set(proxy, outer)
-  replayWrapperByDate.set(outer, proxy)
+  replayingDateByOriginalDate.set(outer, proxy)
   return proxy
 }

@@ -3,7 +3,7 @@ import * as timers from 'node:timers'
 import * as timerPromises from 'node:timers/promises'
 
 /** Makes named imports of Node's modules see patched exports, except fake timers, which would outlive their test. */
-export function updateNamedImports(): void {
+export function syncPatchedBuiltinExports(): void {
   const modules = [timers, timerPromises] as unknown as { readonly default: object }[]
   const fakes = modules.flatMap(({ default: exports, ...imports }) =>
     Object.entries(imports)

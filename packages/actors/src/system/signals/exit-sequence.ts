@@ -61,7 +61,7 @@ export interface ExitingProcess {
 /** Below the 30 s that Kubernetes, ECS and Heroku allow. */
 const DEFAULT_DEADLINE_MS = 25_000
 /** How long a shutdown waits for HTTP requests before it moves actors to other nodes. `docker stop` allows 10 s. */
-const REQUEST_WAIT_BEFORE_MOVES_MS = 1_000
+const HTTP_DRAIN_BEFORE_ACTOR_MOVES_MS = 1_000
 const MAX_DEADLINE_MS = 2 ** 31 - 1
 const CLOSED_EARLY =
   'close() was called during the shutdown, so actors that had not moved have ended. leaveOnSignal closes the system itself: remove that call'
@@ -122,7 +122,7 @@ export class ExitSequence {
     const { setUp } = this.#process
     if (setUp !== undefined)
       await this.#stage('waiting for the set-up', this.#times.requestsMs, () => this.#whileMember(() => setUp))
-    const cancelMoves = this.#process.later(REQUEST_WAIT_BEFORE_MOVES_MS, () => {
+    const cancelMoves = this.#process.later(HTTP_DRAIN_BEFORE_ACTOR_MOVES_MS, () => {
       // Start moving actors now, and ignore errors: the later leave moves the rest, and reports what fails.
       if (this.#system.hasOtherNodes()) shutdown.drain({ deadline: this.#times.movesMs }).catch(() => {})
     })

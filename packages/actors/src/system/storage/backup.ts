@@ -8,7 +8,7 @@ import { InvalidCall } from '../../core/errors.ts'
 import { isPartOf } from '../../disk/copied-files.ts'
 import { makeDirectory, syncDirectory } from '../../disk/node-disk.ts'
 import { type Backup, type BackupOptions, saveDataDirs, writeBackup } from '../../hosting/backup.ts'
-import { FOREIGN_FILE_REASON, OMITTED_POSTGRES_PATH } from '../../hosting/data-copy.ts'
+import { NOT_A_TROUPE_STORE_REASON, POSTGRES_LABEL_IN_BACKUP } from '../../hosting/data-copy.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import { environmentOf } from '../../hosting/recording/recorded.ts'
 import { STORE_FILE, type StoreDescription } from '../../store/description.ts'
@@ -25,14 +25,14 @@ export function backUp(
 ): Promise<Backup> {
   const save = async (_: Sends, draft: string): Promise<Partial<Backup>> => {
     const saved = await saveActors(system, store?.description, dataDir, draft)
-    if (onBackup !== undefined) await addProgramFiles(draft, onBackup)
+    if (onBackup !== undefined) await runBackupHookAndSyncFiles(draft, onBackup)
     return saved
   }
   return writeBackup(system, folder, save, options)
 }
 
 /** Calls the program's `onBackup` hook `write` to add its own files to the backup folder, and syncs those files. */
-async function addProgramFiles(folder: string, write: (folder: string) => unknown): Promise<void> {
+async function runBackupHookAndSyncFiles(folder: string, write: (folder: string) => unknown): Promise<void> {
   makeDirectory(folder)
   await write(folder)
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
@@ -56,7 +56,7 @@ async function syncFile(path: string): Promise<void> {
 async function listFilesOutsideStore(file: string | undefined, dataDir: string | undefined): Promise<Partial<Backup>> {
   if (dataDir === undefined || !existsSync(dataDir)) return {}
   const others = (await readdir(dataDir)).filter(name => file === undefined || !isPartOf(file, dataDir, name))
-  return { omitted: others.map(path => ({ path, why: FOREIGN_FILE_REASON })) }
+  return { omitted: others.map(path => ({ path, why: NOT_A_TROUPE_STORE_REASON })) }
 }
 
 async function saveActors(
@@ -88,6 +88,6 @@ async function saveActors(
   return {
     ...saved,
     stores: [...stores, STORE_FILE],
-    omitted: omitted.filter(({ path }) => path !== (file ?? OMITTED_POSTGRES_PATH)),
+    omitted: omitted.filter(({ path }) => path !== (file ?? POSTGRES_LABEL_IN_BACKUP)),
   }
 }

@@ -30,7 +30,7 @@ export class SimNodeStore implements StoreUser {
   readonly #database: SimDatabase
   readonly #connections = new Map<SimThread, StoreConnection>()
   /** For each thread: the pending delivery of the latest notice that the store has lost commits. */
-  readonly #rewindNoticeByThread = new Map<SimThread, Promise<void>>()
+  readonly #lostCommitsNoticeByThread = new Map<SimThread, Promise<void>>()
   #service: StoreService | undefined
 
   constructor(world: World, database: SimDatabase) {
@@ -118,7 +118,7 @@ export class SimNodeStore implements StoreUser {
     } finally {
       await this.#travel(thread)
       // Keep the order of a real message port: no answer may overtake the notice that the store has lost commits.
-      if (this.#rewindNoticeByThread.has(thread)) await this.#rewindNoticeByThread.get(thread)
+      if (this.#lostCommitsNoticeByThread.has(thread)) await this.#lostCommitsNoticeByThread.get(thread)
     }
   }
 
@@ -151,7 +151,7 @@ export class SimNodeStore implements StoreUser {
       },
       onRewound: () => {
         for (const [thread, connection] of this.#connections)
-          this.#rewindNoticeByThread.set(
+          this.#lostCommitsNoticeByThread.set(
             thread,
             this.#travel(thread).then(() => connection.onRewound()),
           )

@@ -31,7 +31,13 @@ type InterceptedGlobal = readonly [owner: object, member: string, name: string, 
 
 const TIMERS = ['setTimeout', 'setInterval']
 /** The clock and random functions that are safe in a workflow, as each replay gets the same values from them. */
-const REPLAYED_READS = new Set(['Date()', 'new Date()', 'Date.now()', 'Math.random()', 'crypto.randomUUID()'])
+const REPLAY_SAFE_TIME_AND_RANDOM_CALLS = new Set([
+  'Date()',
+  'new Date()',
+  'Date.now()',
+  'Math.random()',
+  'crypto.randomUUID()',
+])
 
 const readers = new AsyncLocalStorage<Reader | undefined>()
 let users = 0
@@ -64,7 +70,7 @@ export async function intercepting<T>(work: () => Promise<T>): Promise<T> {
 /** Wraps a workflow's function, and adds its unsafe reads to `found`, as `performance.now() at file:line:column`. */
 export function reportingReads(run: WorkflowFunction, found: Set<string>): WorkflowFunction {
   const reader: Reader = (name, caller) => {
-    const location = REPLAYED_READS.has(name) ? undefined : caller()
+    const location = REPLAY_SAFE_TIME_AND_RANDOM_CALLS.has(name) ? undefined : caller()
     if (location !== undefined) found.add(`${name} at ${location}`)
     return undefined
   }

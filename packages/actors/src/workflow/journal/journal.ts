@@ -16,7 +16,7 @@ import { stackOf, type Thrown } from '../thrown.ts'
 
 export const INPUT_ROW = 'input'
 /** The key of the row that keeps a workflow run's original input, once `continueAsNew` has replaced that input. */
-export const FIRST_INPUT_ROW = 'input/first'
+export const ORIGINAL_RUN_INPUT_ROW = 'input/first'
 export const ENTRY_PREFIX = 'step/'
 const EARLIER_PREFIX = 'earlier/'
 export const NOTICE_PREFIX = 'notice/'

@@ -9,7 +9,7 @@ import type { ChildStart } from '../waiting/children.ts'
 import { INPUT_ROW, readJournal, RETRY_GUARD, RETRY_GUARD_ROW } from '../journal/journal.ts'
 import { report } from '../reports.ts'
 import type { Resident } from '../resident.ts'
-import { cancel, proceedIfSameInput, resume, startChildRun, terminate } from '../run-handlers.ts'
+import { cancel, proceedIfChildRunInputMatches, resume, startChildRun, terminate } from '../run-handlers.ts'
 import { type Failure, runInfoOf, type RunState } from '../run-state.ts'
 import { forgetRun } from '../waiting/results.ts'
 import { usesQueue } from './queue-order.ts'
@@ -24,7 +24,7 @@ export interface RetryOptions {
 }
 
 /** Checks and changes in one turn, since a run that a query has found may have gone on. */
-export async function changeRunIfMatching(
+export async function changeRunIfStatusMatches(
   run: Resident,
   { status, change, options }: { status: string; change: RunChange; options: RetryOptions | undefined },
   later: () => Later<boolean>,
@@ -41,7 +41,7 @@ export async function changeRunIfMatching(
 export async function retry(run: Resident, options: RetryOptions = {}): Promise<boolean> {
   checkOptions('retry', options, { force: 'boolean' })
   const isFailed = run.state.status === 'failed'
-  if (isFailed && !options.force) await refuseIfCompensated(run)
+  if (isFailed && !options.force) await refuseRetryIfStepsWereUndone(run)
   if (isFailed) startOver(run)
   else if (!resume(run)) return false
   if (options.force) run.state.isForced = true
@@ -49,7 +49,7 @@ export async function retry(run: Resident, options: RetryOptions = {}): Promise<
 }
 
 /** Refuses a retry that would skip steps that may have been undone. A child run gets stuck instead (rewind.ts). */
-async function refuseIfCompensated({ keyData, state }: Resident): Promise<void> {
+async function refuseRetryIfStepsWereUndone({ keyData, state }: Resident): Promise<void> {
   const rows = await keyData.readRows({ limit: Infinity })
   const journal = readJournal(rows, text => keyData.decodeDetached(text), state.retries)
   const { objection: message } = planRetry(journal, failureOf(state)!)
@@ -69,7 +69,7 @@ export function deleteRun(run: Resident): boolean {
 /** A retried parent needs this child again: from where it has failed, or from its start if the parent has undone it. */
 export function onChildRetry(run: Resident, start: ChildStart, isUndone: boolean): Promise<void> | void {
   const proceed = (): void => retryChild(run, start, isUndone)
-  return isChildOf(run, start) && !start.keepsInput ? proceed() : proceedIfSameInput(run, start, proceed)
+  return isChildOf(run, start) && !start.keepsInput ? proceed() : proceedIfChildRunInputMatches(run, start, proceed)
 }
 
 const isChildOf = ({ state }: Resident, { parent }: ChildStart): boolean =>

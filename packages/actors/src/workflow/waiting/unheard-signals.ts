@@ -28,7 +28,7 @@ export class UnheardSignals {
   #isLatestSuspect = false
   #lastCallRound = 0
   /** True once a `Promise.race` has ended whose losing branches cannot be tracked, and may still consume a signal. */
-  #hasUntrackedRaceLosers = false
+  #hasUntrackedPromiseRaceLosers = false
 
   constructor(onLost: (why: string) => void) {
     this.#onSignalLost = onLost
@@ -36,7 +36,7 @@ export class UnheardSignals {
 
   onRace(entrants: Iterable<unknown>, result: Promise<unknown>): void {
     if (Array.isArray(entrants) && entrants.every(isTracked)) return
-    const onDecided = (): void => void (this.#hasUntrackedRaceLosers = true)
+    const onDecided = (): void => void (this.#hasUntrackedPromiseRaceLosers = true)
     result.then(onDecided, onDecided)
   }
 
@@ -57,7 +57,7 @@ export class UnheardSignals {
     if (call.kind !== 'receive') return
     // the calls that are made together with a receive may be its rivals, and prove nothing
     void Promise.resolve().then(() => this.#current.add(call))
-    this.#checkEarlierReceives(call.name)
+    this.#reportSignalLostToEarlierReceive(call.name)
   }
 
   /** Notes that the function has made a call, or has ended, upon the latest outcome. */
@@ -74,11 +74,11 @@ export class UnheardSignals {
   }
 
   /** A new receive may wait for ever for the signal that a suspect has taken, so this cannot wait for the run's end. */
-  #checkEarlierReceives(name: string): void {
+  #reportSignalLostToEarlierReceive(name: string): void {
     const suspect = this.#lastByName.get(name)
     this.#lastByName.delete(name)
     // a function that keeps a promise, and uses it twice, has not forgotten it
-    if (suspect !== undefined && this.#hasUntrackedRaceLosers && countUses(suspect.promise!.promise) === 1)
+    if (suspect !== undefined && this.#hasUntrackedPromiseRaceLosers && countUses(suspect.promise!.promise) === 1)
       this.#onSignalLost(
         `${describeCall(suspect)} has taken a signal after the run had moved on. ${ADVICE}. Send the signal again if it is needed, and resume the run`,
       )

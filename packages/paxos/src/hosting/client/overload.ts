@@ -25,7 +25,7 @@ export function admit(ctx: ProxyContext, isAsk: boolean): boolean {
   if (countWaiting(state) < MAX_WAITING_CALLS) return true
   if (!isAsk) {
     const gate = keyGate(ctx, state.group)
-    if (!gate.tryQueueBehindSpilled(ctx, '')) gate.hold(ctx, '')
+    if (!gate.tryAppendToKeyOverflow(ctx, '')) gate.hold(ctx, '')
     state.hasTells = true
     paceTells(ctx)
     return false

@@ -84,19 +84,19 @@ export class ClientRequests {
     keys: readonly NumberedKey[] = NO_KEYS,
   ): void {
     const { checked, machine } = this.#deps
-    if (machine.actor.missingInit !== undefined)
-      machine.recoverInitFromCommands(commands.filter(command => command !== undefined))
-    const { missingInit } = machine.actor
+    if (machine.actor.missingInitArgumentReason !== undefined)
+      machine.recoverInitArgumentFromLog(commands.filter(command => command !== undefined))
+    const { missingInitArgumentReason } = machine.actor
     let next = 0
     let isWaiting = false
     for (const [at, command] of commands.entries()) {
       const number = first + at
       if (checked.divergence !== undefined) this.#submitDiverged(client, session, answered, number, command)
-      else if (missingInit !== undefined && this.#deps.replica.isLeading) {
+      else if (missingInitArgumentReason !== undefined && this.#deps.replica.isLeading) {
         // Until a spawn supplies the actor's init argument, asks are refused, and a tell and all calls behind it wait.
         const read = command && machine.read(command)
         isWaiting ||= read?.[0] === 'once' || (read?.[0] === 'call' && !read[4])
-        const error = new GroupRefused(`${this.#deps.spec.group}: ${missingInit}`, false, 'no')
+        const error = new GroupRefused(`${this.#deps.spec.group}: ${missingInitArgumentReason}`, false, 'no')
         const refusal = read?.[0] === 'call' ? machine.seal({ error }) : undefined
         const id = this.add(client, 'call', number, session, undefined, refusal)
         if (isWaiting) this.reply(id, { kind: 'full' })

@@ -13,7 +13,7 @@ import type { Sealed } from '@troupe/actors/hosting'
 import type { Machine } from '../../log/state-machine.ts'
 import { Budget } from './budget.ts'
 import type { Checksum } from './command.ts'
-import { FILL_DEFAULTS_TURN_NAME, type GroupMachine } from './machine.ts'
+import { FIELD_DEFAULTS_LOG_ENTRY_NAME, type GroupMachine } from './machine.ts'
 import { ReportQueue } from '../effects/reports.ts'
 
 /** Why a replica's state differs from the group's. A snapshot must cover `slot` to repair it. */
@@ -70,9 +70,9 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   /** Returns true while this replica is a new leader that is still applying the entries of earlier leaders. */
   isTakingOver = (): boolean => false
   /** True from when new state fields get their defaults until a snapshot of the result has been taken. */
-  hasUnsnapshottedDefaults = false
+  needsSnapshotOfNewStateFields = false
   /** The log slot and command by which new state fields get their defaults, as the leader or its checksum says. */
-  #defaultsBeforeEntry: Checksum['fill'] = undefined
+  #expectedFieldDefaultsCommand: Checksum['fill'] = undefined
   readonly reports = new ReportQueue(() => this.isAuthor)
   /**
    * Why the leader could not snapshot the state, as reported by a checksum after the last snapshot. Quoted when the
@@ -134,23 +134,26 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#slot = at.slot
     // this code could not load the state, so return the command as a placeholder reply, which never leaves the replica
     if (this.divergence?.kind === 'unreadable') return command
-    if (this.#mustFillDefaultsEarly()) this.#defaultsBeforeEntry = [at.slot, this.#group.encodeFillDefaultsCommand()]
-    if (this.#defaultsBeforeEntry?.[0] === at.slot) this.#group.apply(this.#defaultsBeforeEntry[1], at)
+    if (this.#nextCallNeedsFieldDefaults())
+      this.#expectedFieldDefaultsCommand = [at.slot, this.#group.encodeSetFieldDefaultsCommand()]
+    if (this.#expectedFieldDefaultsCommand?.[0] === at.slot)
+      this.#group.apply(this.#expectedFieldDefaultsCommand[1], at)
     const reply = this.#timed.apply(command, at)
     if (this.#group.logged.length > 0 && !this.isAuthor && this.reports.wasReported(at.slot)) this.#group.logged = []
     if (this.#expected.length > 0) this.#verify()
     return reply
   }
   /** True if new state fields need defaults now, or the next call, logged by a former leader, would read undefined. */
-  #mustFillDefaultsEarly(): boolean {
+  #nextCallNeedsFieldDefaults(): boolean {
     if (this.#group.actor.missingDefaults.length === 0 || this.divergence !== undefined) return false
-    return this.#expected.length === 0 && this.#defaultsBeforeEntry?.[0] !== this.#slot && this.isTakingOver()
+    return this.#expected.length === 0 && this.#expectedFieldDefaultsCommand?.[0] !== this.#slot && this.isTakingOver()
   }
   /**
    * Marks a new leader's state invalid if it ran calls while new fields lacked defaults, for want of the init argument.
    */
-  discardResultsWithoutDefaults(): void {
-    if (this.#group.actor.missingInit === undefined || this.isVerified || this.divergence !== undefined) return
+  invalidateStateIfFieldsMissing(): void {
+    if (this.#group.actor.missingInitArgumentReason === undefined || this.isVerified || this.divergence !== undefined)
+      return
     const reason =
       'state() has gained a field, and calls of the old code are unfinished. Start that code, and end it with close()'
     this.divergence = { kind: 'unreadable', slot: this.#slot, reason }
@@ -204,7 +207,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#turns = []
     this.#from = slot + 1
     this.#expected = this.#expected.filter(({ to }) => to > slot)
-    this.#defaultsBeforeEntry = this.#expected.find(({ fill }) => fill !== undefined)?.fill
+    this.#expectedFieldDefaultsCommand = this.#expected.find(({ fill }) => fill !== undefined)?.fill
     this.unstorable = this.#expected.findLast(({ unstorable }) => unstorable !== undefined)?.unstorable
     this.#stateHash = undefined
     this.#unhashed.clear()
@@ -213,7 +216,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #noteTurn(handler: string, hash: number): void {
     const slot = (this.lastTurn = this.#slot)
     this.#stateHash = undefined
-    if (handler === FILL_DEFAULTS_TURN_NAME) this.hasUnsnapshottedDefaults = true
+    if (handler === FIELD_DEFAULTS_LOG_ENTRY_NAME) this.needsSnapshotOfNewStateFields = true
     if (this.divergence !== undefined) return
     if (this.isAuthor) this.#trusted = slot
     if (this.#turns.length >= MAX_UNCHECKED_TURNS && this.#turns.at(-1)!.slot < slot) this.#dropTurns(slot - 1)
@@ -266,8 +269,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
       handlers,
       version: this.#group.version,
       ...(unstorable !== undefined && { unstorable }),
-      ...(this.#defaultsBeforeEntry !== undefined &&
-        this.#defaultsBeforeEntry[0] >= from && { fill: this.#defaultsBeforeEntry }),
+      ...(this.#expectedFieldDefaultsCommand !== undefined &&
+        this.#expectedFieldDefaultsCommand[0] >= from && { fill: this.#expectedFieldDefaultsCommand }),
     }
     const since = this.#now()
     if (!(isFinal || this.#hasNewHandler || this.#hashing.allows(since))) return checksum
@@ -325,7 +328,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.reports.markReported(checksum.to)
     if (checksum.to <= this.#restored) return
     this.unstorable = checksum.unstorable ?? this.unstorable
-    this.#defaultsBeforeEntry = checksum.fill ?? this.#defaultsBeforeEntry
+    this.#expectedFieldDefaultsCommand = checksum.fill ?? this.#expectedFieldDefaultsCommand
     const expected = this.#expected
     expected.splice(expected.findLastIndex(({ to }) => to <= checksum.to) + 1, 0, checksum)
     if (expected.length > MAX_EXPECTED_CHECKSUMS && this.divergence !== undefined) expected.shift()

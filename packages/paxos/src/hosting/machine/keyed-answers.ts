@@ -19,7 +19,7 @@ import { GroupRefused } from '../group-errors.ts'
 
 /** How long an idempotency key is remembered after its call was applied, measured by the timestamps of log entries. */
 export const KEY_RETENTION_MS = 300_000
-const CALLER_KEY_RETENTION_MS = 7 * 86_400_000
+const ARCHIVED_ANSWER_RETENTION_MS = 7 * 86_400_000
 /** The most answers kept for repeats of calls with an idempotency key. The oldest is evicted first. */
 const MAX_ANSWERS = 10_000
 /** The limit on the total size of the answers. The newest is kept even if it alone is larger. */
@@ -162,7 +162,7 @@ export class KeyedAnswers {
     return { key, time }
   }
   #addToArchive(key: string, known: KeyedAnswerWire): void {
-    const archive = (this.#archive ??= new KeyedAnswers(CALLER_KEY_RETENTION_MS))
+    const archive = (this.#archive ??= new KeyedAnswers(ARCHIVED_ANSWER_RETENTION_MS))
     archive.#add(key, known)
     for (let now = known.time; archive.#dropped.size > MAX_DROPPED_KEYS; now += KEY_RETENTION_MS)
       archive.#dropped.expire(now)
@@ -181,7 +181,7 @@ export class KeyedAnswers {
         }
   }
   restore({ lost, known, dropped = [], archive }: StoredAnswers = { lost: undefined, known: [] }): void {
-    this.#archive = archive && new KeyedAnswers(CALLER_KEY_RETENTION_MS)
+    this.#archive = archive && new KeyedAnswers(ARCHIVED_ANSWER_RETENTION_MS)
     this.#archive?.restore(archive)
     this.#known.clear()
     this.#keysByReplyNumber.clear()

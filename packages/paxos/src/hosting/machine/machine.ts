@@ -65,7 +65,7 @@ const DEFERRED_REPLY_RETENTION_MS = 3_600_000
  */
 const TELLS_SKIPPED = 2 ** 32
 /** The name under which checksums list the log entry that gives new state fields their defaults. */
-export const FILL_DEFAULTS_TURN_NAME = '~fill'
+export const FIELD_DEFAULTS_LOG_ENTRY_NAME = '~fill'
 
 export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly #make: () => RecordedActor
@@ -146,7 +146,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     return this.#actor.seal(value)
   }
   /** Returns the encoded log command that gives the state's missing fields their defaults. */
-  encodeFillDefaultsCommand(): Sealed {
+  encodeSetFieldDefaultsCommand(): Sealed {
     return this.seal(['fill', this.#actor.missingDefaults])
   }
   /** Returns the command that puts a checksum into the log. */
@@ -216,7 +216,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     switch (command[0]) {
       case 'begin': {
         if (this.#hasBegun) {
-          this.#offerInit(command[1])
+          this.#setInitArgumentIfUnknown(command[1])
           return { value: false }
         }
         const { answer } = this.#recordOutcome(this.#actor.begin(command[1], at))
@@ -225,7 +225,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         return 'error' in answer ? answer : { value: true }
       }
       case 'fill':
-        this.onTurn?.(FILL_DEFAULTS_TURN_NAME, command[1].length)
+        this.onTurn?.(FIELD_DEFAULTS_LOG_ENTRY_NAME, command[1].length)
         this.#actor.fill(command[1])
         return { value: undefined }
       case 'key':
@@ -270,16 +270,16 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     }
   }
   /** If the snapshot lacked the actor's init argument, takes it from a logged spawn, as no further spawn may come. */
-  recoverInitFromCommands(commands: readonly Sealed[]): void {
+  recoverInitArgumentFromLog(commands: readonly Sealed[]): void {
     for (const sealed of commands) {
       if (!this.#hasBegun || this.#actor.hasInit) return
       const command = this.read(sealed)
-      if (command?.[0] === 'begin') this.#offerInit(command[1])
+      if (command?.[0] === 'begin') this.#setInitArgumentIfUnknown(command[1])
     }
   }
-  #offerInit(init: unknown): void {
+  #setInitArgumentIfUnknown(init: unknown): void {
     this.#latestSpawnInit = { init }
-    this.#actor.offerInit(init)
+    this.#actor.setInitArgumentIfUnknown(init)
   }
   #resetActor(key: string): void {
     this.#actor = this.#make()
@@ -378,7 +378,8 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     this.#setKey(snapshot.key ?? '')
     this.#hasBegun = snapshot.hasBegun
     if (snapshot.hasBegun) this.#actor.restore(snapshot.actor, snapshot.version)
-    if (snapshot.hasBegun && this.#latestSpawnInit !== undefined) this.#actor.offerInit(this.#latestSpawnInit.init)
+    if (snapshot.hasBegun && this.#latestSpawnInit !== undefined)
+      this.#actor.setInitArgumentIfUnknown(this.#latestSpawnInit.init)
     this.#at = snapshot.at ?? this.#at
     this.logged = []
     this.outgoing = this.#open(snapshot.outgoing) as Outgoing[]

@@ -131,7 +131,7 @@ export class StateGuard {
   /** Proposes or schedules a checksum after the replica's steps. `isAlone` is true for a sole voter. */
   afterStep(now: number, isAlone: boolean): void {
     const { replica, checked } = this.#deps
-    if (checked.isTakingOver() && !replica.isCatchingUp) checked.discardResultsWithoutDefaults()
+    if (checked.isTakingOver() && !replica.isCatchingUp) checked.invalidateStateIfFieldsMissing()
     checked.isAuthor = replica.isLeading && !replica.isCatchingUp && checked.divergence === undefined
     this.#snapshots.noteProgress(checked.lastTurn, now)
     if (checked.isVerified || checked.divergence !== undefined) this.#unverifiedSince = Infinity
@@ -146,10 +146,10 @@ export class StateGuard {
    * Takes a snapshot after new state fields got their defaults, by a log command that release 0.8.0 cannot apply. A
    * leader also sends it to the other replicas, so that those on 0.8.0 have the state even if the leader fails next.
    */
-  snapshotAfterFillingDefaults(): Effects {
+  snapshotIfStateGainedFields(): Effects {
     const { checked } = this.#deps
-    if (!checked.hasUnsnapshottedDefaults || !checked.isVerified) return []
-    checked.hasUnsnapshottedDefaults = false
+    if (!checked.needsSnapshotOfNewStateFields || !checked.isVerified) return []
+    checked.needsSnapshotOfNewStateFields = false
     const effects = this.#snapshots.take()
     return checked.isAuthor ? [...effects, ...this.repair.handOver(true)] : effects
   }

@@ -75,8 +75,10 @@ function checkStarted(results: readonly PromiseSettledResult<void>[], vacancies:
   if (failed.length > 0 && (failed.length + vacancies) * 2 >= of) throw failed[0]!
 }
 
-const syncDataNodeLists = (ctx: Pick<Context, 'lookup'>, nodes: readonly string[]): Promise<DataNodeSync> =>
-  DataNodeSync.of(nodes, (node, update) => updateNode(ctx, node, update))
+const syncListOfNodesWithReplicaData = (
+  ctx: Pick<Context, 'lookup'>,
+  nodes: readonly string[],
+): Promise<DataNodeSync> => DataNodeSync.of(nodes, (node, update) => updateNode(ctx, node, update))
 /** Syncs the list of nodes that hold replica data among all nodes. Those that fail are skipped, and catch up later. */
 const syncReachable = (ctx: Founder): Promise<DataNodeSync> =>
   DataNodeSync.of(nodesOf(ctx), (node, update) => updateNode(ctx, node, update).catch(() => undefined))
@@ -94,7 +96,7 @@ export async function chooseNodesForNewGroup(
   spec: GroupSpec,
   up: readonly string[],
 ): Promise<NewGroupNodes & { readonly disks: DataNodeSync }> {
-  const disks = await syncDataNodeLists(ctx, spec.isDurable ? up : [])
+  const disks = await syncListOfNodesWithReplicaData(ctx, spec.isDurable ? up : [])
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
   const roles = new Set([...disks.answers.values()].map(({ recovery }) => recovery))
   const chosen = chooseFounders(spec, {
@@ -163,7 +165,7 @@ async function surelyUnstarted(
   const up = missing.filter(member => nodesOf(ctx).includes(nodeOf(member)))
   // only a disk shows whether it replaces a lost one
   if (!spec.isDurable) return up.length === missing.length ? missing : []
-  const disks = await syncDataNodeLists(ctx, nodesOf(ctx))
+  const disks = await syncListOfNodesWithReplicaData(ctx, nodesOf(ctx))
   const doubtful = doubtfulNodes(disks, spec.founders.length)
   if (doubtful.length >= resolveQuorums(spec.founders, spec.options.quorums).accept) return []
   return up.filter(member => !doubtful.includes(nodeOf(member)))

@@ -11,14 +11,14 @@ import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
 type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>
 
 /** Passes a broadcast on to the shard's awake keys. `call` is a method and its arguments. */
-export function sendToAwakeKeys(ctx: ShardContext, group: string, call: unknown[]): unknown {
+export function broadcastToActiveKeyActors(ctx: ShardContext, group: string, call: unknown[]): unknown {
   const { live } = ctx.state
   const gate = keyGate(ctx, group)
   const waking = [...gate.keysWithParkedMessages()].filter(
     key => !live.has(key) && !key.endsWith(queueKeyForReturnedMessages('')),
   )
   const actorOf = (key: string): UntypedRef | undefined => {
-    const actor = gate.hasSpilledMessages ? undefined : live.get(key)
+    const actor = gate.hasMessagesInOverflowQueue ? undefined : live.get(key)
     return actor === undefined || actor.ending || isGone(ctx, actor.child) ? undefined : actor.child
   }
   return fanOut(ctx, [...live.keys(), ...waking], call, actorOf, [ctx.self.id])

@@ -32,12 +32,14 @@ export function openHost(
 }
 
 /** The outcome of a `readonly` call to a key that does not exist. Without `answer`, its actor must be created. */
-export interface UnknownKeyRead {
+export interface NonexistentKeyReadResult {
   readonly answer: Exclude<Answered, { late: number }> | undefined
 }
 /** Lets a key's host answer a `readonly` call without creating the key. */
-export async function readUnknownKey(...args: Required<Parameters<typeof openHost>>): Promise<UnknownKeyRead> {
-  const { answer } = (await openHost(...args)) as unknown as UnknownKeyRead
+export async function readWithoutCreatingKey(
+  ...args: Required<Parameters<typeof openHost>>
+): Promise<NonexistentKeyReadResult> {
+  const { answer } = (await openHost(...args)) as unknown as NonexistentKeyReadResult
   return { answer }
 }
 

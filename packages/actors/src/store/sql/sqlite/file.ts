@@ -35,7 +35,7 @@ const WAL_CHECKPOINT_BYTES = 4 * 2 ** 20
  * Before these releases, a checkpoint can lose the commit of another connection that restarts the log at that moment:
  * https://sqlite.org/wal.html#the_wal_reset_bug
  */
-function hasCheckpointRace(version = '0'): boolean {
+function hasSqliteWalResetBug(version = '0'): boolean {
   const isBefore = (fixed: string): boolean => version.localeCompare(fixed, 'en', { numeric: true }) < 0
   return isBefore(version.startsWith('3.50.') ? '3.50.7' : '3.51.3')
 }
@@ -47,7 +47,7 @@ export class SqliteFile implements Database {
   /** The store's id, once the file is open. */
   id = ''
   readonly #statements = new Map<string, StatementSync>()
-  readonly #needsCheckpointLock = hasCheckpointRace(process.versions['sqlite'])
+  readonly #needsCheckpointLock = hasSqliteWalResetBug(process.versions['sqlite'])
   /** Detects if the store's files are deleted or replaced. Undefined until the database is open for writing. */
   #files: SqliteFileMonitor | undefined
   #fileLossError: StoreUnusable | undefined

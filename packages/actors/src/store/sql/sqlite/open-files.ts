@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url'
 import { SQLITE_CODES, codeOf } from './result-codes.ts'
 
 /** The row of the table `store` as the main database file has it, without the commits in the write-ahead log. */
-interface CheckpointedStoreRow {
+interface StoreRowInMainDatabaseFile {
   readonly id: string
   readonly counter: number
   readonly origin: string | null
@@ -29,7 +29,7 @@ export class SqliteFileMonitor {
   readonly #logFirstByte = new Uint8Array(1)
   /** The database file's modification time when its checkpointed row was last read. */
   #modifiedAt: bigint | undefined
-  #checkpointedRow: CheckpointedStoreRow | undefined
+  #lastStoreRowInMainFile: StoreRowInMainDatabaseFile | undefined
 
   /** Starts to monitor a database's files. The connection must have used its write-ahead log, so the file exists. */
   constructor(Database: typeof DatabaseSync, path: string) {
@@ -62,9 +62,9 @@ export class SqliteFileMonitor {
   /** True if the database file was overwritten in place, as by `cp`. A checkpoint never takes it to an older state. */
   #isOverwritten({ mtimeNs }: BigIntStats): boolean {
     if (mtimeNs === this.#modifiedAt) return false
-    const before = this.#checkpointedRow
+    const before = this.#lastStoreRowInMainFile
     try {
-      const now = (this.#checkpointedRow = this.#readCheckpointState())
+      const now = (this.#lastStoreRowInMainFile = this.#readCheckpointState())
       this.#modifiedAt = mtimeNs
       const isCopy = now.origin !== before?.origin && now.origin?.startsWith('at a ') === true
       return isCopy || (before !== undefined && (now.id !== before.id || now.counter < before.counter))
@@ -77,10 +77,10 @@ export class SqliteFileMonitor {
     }
   }
 
-  #readCheckpointState(): CheckpointedStoreRow {
+  #readCheckpointState(): StoreRowInMainDatabaseFile {
     const main = new this.#Database(`${pathToFileURL(this.#files[0]!.path).href}?immutable=1`, { readOnly: true })
     try {
-      return main.prepare('select id, counter, origin from store').get() as unknown as CheckpointedStoreRow
+      return main.prepare('select id, counter, origin from store').get() as unknown as StoreRowInMainDatabaseFile
     } finally {
       main.close()
     }
