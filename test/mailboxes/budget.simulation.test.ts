@@ -31,7 +31,7 @@ async function hold(sim: Pick<Simulation, 'channel' | 'sleep'>, to: Sink): Promi
   await sim.sleep(500)
   return () => gate.close()
 }
-const usedShare = (sim: Simulation): number => receiver(sim).core.platform.budget.updateUsedShare()
+const usedShare = (sim: Simulation): number => receiver(sim).core.platform.budget.refreshUsedMemoryFraction()
 
 describe.each<[string, (sim: Simulation) => Promise<Sink>]>([
   ['on the same thread', sim => sim.spawn(sink, undefined, { on: thread(0) })],
@@ -245,11 +245,11 @@ test('timers, events and replies get through while every tell is refused', () =>
     await ringing.ask.start()
     const { budget } = receiver(sim).core.platform
     const reply = hearing.ask.heard()
-    budget.addPackedBytes(2 * OPTIONS.messageMemory)
+    budget.addOffHeapBytes(2 * OPTIONS.messageMemory)
     expect(() => ringing.tell.ring()).toThrow(MailboxFull)
     expect(await reply).toEqual([])
     await sim.sleep(3_000)
-    budget.addPackedBytes(-2 * OPTIONS.messageMemory)
+    budget.addOffHeapBytes(-2 * OPTIONS.messageMemory)
     expect(await hearing.ask.heard()).toEqual([1])
   }))
 

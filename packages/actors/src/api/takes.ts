@@ -27,12 +27,12 @@ export interface Issue {
   readonly path?: readonly unknown[] | undefined
 }
 /** Makes a schema of a function. */
-export function schemaOf(validate: (value: unknown) => Validated<unknown>): Schema {
+export function schemaFromValidator(validate: (value: unknown) => Validated<unknown>): Schema {
   return { '~standard': { version: 1, vendor: 'troupe', validate } }
 }
 /** Makes a schema that accepts only these strings. */
 export const oneOf = (names: readonly string[]): Schema =>
-  schemaOf(value =>
+  schemaFromValidator(value =>
     names.includes(value as string) ? { value } : { issues: [{ message: `this must be one of ${names.join(', ')}` }] },
   )
 /** Returns the keys that lead to the invalid part. */

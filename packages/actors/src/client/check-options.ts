@@ -7,7 +7,7 @@
 import { InvalidCall } from './refusal.ts'
 
 /** For each type of option, the text that completes "it must be" in an error message. */
-const OPTION_TYPE_TEXTS = {
+const OPTION_TYPE_DESCRIPTIONS = {
   any: 'anything',
   boolean: 'true or false',
   string: 'a string',
@@ -24,7 +24,7 @@ const OPTION_TYPE_TEXTS = {
 }
 
 /** What an option accepts: a type of value, or a list of the valid values. Each numeric type allows Infinity. */
-type OptionRule = keyof typeof OPTION_TYPE_TEXTS | readonly unknown[]
+type OptionRule = keyof typeof OPTION_TYPE_DESCRIPTIONS | readonly unknown[]
 /** A validation rule for each option. Rules on the prototype apply too, but error messages do not list them. */
 export type OptionRules<Options> = { readonly [Name in Exclude<keyof Options, `~${string}`>]-?: OptionRule }
 
@@ -47,7 +47,7 @@ export function checkOptions<Options extends object>(
     if (value === undefined || name[0] === '~' || (isList && rules.includes(name))) continue
     const rule = isList ? undefined : (rules as Record<string, OptionRule>)[name]
     if (typeof rule === 'string') {
-      if (!isOfOptionType(value, rule)) throw invalidOption(call, name, value, OPTION_TYPE_TEXTS[rule])
+      if (!isOfOptionType(value, rule)) throw invalidOption(call, name, value, OPTION_TYPE_DESCRIPTIONS[rule])
     } else if (!Array.isArray(rule)) {
       throw unknownOption(call, name, optionNamesIn(rules))
     } else if (!rule.includes(value)) {
@@ -56,7 +56,7 @@ export function checkOptions<Options extends object>(
   }
 }
 
-function isOfOptionType(value: unknown, kind: keyof typeof OPTION_TYPE_TEXTS): boolean {
+function isOfOptionType(value: unknown, kind: keyof typeof OPTION_TYPE_DESCRIPTIONS): boolean {
   switch (kind) {
     case 'any':
       return true

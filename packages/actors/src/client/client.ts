@@ -6,7 +6,7 @@
 // - One client's tells to an actor arrive in order, and its later asks arrive after them.
 // - Arguments are encoded at the moment of the call.
 // - A queued tell does not time out while the tells ahead of it make progress.
-import { type CallBody, encodeArguments, call, appendToActorPath, pathOfKey, queryOf } from './call.ts'
+import { type CallBody, encodeArguments, call, appendToActorPath, urlPathOfKeyedActor, queryOf } from './call.ts'
 import { checkOptions } from './check-options.ts'
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
@@ -87,7 +87,7 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
     feeds.follow(appendToActorPath(path, of), { onData, missed, problem, state }, options.signal)
   return {
     '~target': [requests, path, options] satisfies Target,
-    at: (key: string) => remote(deps, pathOfKey(path, key), options),
+    at: (key: string) => remote(deps, urlPathOfKeyedActor(path, key), options),
     with(more: CallOptions) {
       checkOptions('with', more, {
         deadline: 'positive',

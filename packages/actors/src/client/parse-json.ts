@@ -5,19 +5,19 @@
 // (https://github.com/nodejs/node/issues/63785). So it must never see a key with an escape.
 
 /** Matches the end of a key that has an escape. It looks back from there, so escapes in long values cost nothing. */
-const ESCAPED_KEY = /"(?=\s*:)(?<=\\.[^"\\]*")/
+const JSON_KEY_WITH_ESCAPE = /"(?=\s*:)(?<=\\.[^"\\]*")/
 /** Matches what is percent-encoded: a backslash, a quote or backslash that it escapes, and the percent sign. */
 const ESCAPE_OR_PERCENT = /\\["\\]?|%/g
 
 /** Returns what `JSON.parse` should. A text with an escape in a key is parsed with its escapes percent-encoded. */
 export function parseJson(text: string): unknown {
-  if (!text.includes('\\') || !ESCAPED_KEY.test(text)) return JSON.parse(text)
+  if (!text.includes('\\') || !JSON_KEY_WITH_ESCAPE.test(text)) return JSON.parse(text)
   return JSON.parse(text.replace(ESCAPE_OR_PERCENT, encodeURIComponent), (_, value: unknown) => {
-    if (typeof value === 'string') return originalString(value)
+    if (typeof value === 'string') return restoreEscapedJsonString(value)
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [originalString(key), item]))
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [restoreEscapedJsonString(key), item]))
   })
 }
 
-const originalString = (encoded: string): string =>
+const restoreEscapedJsonString = (encoded: string): string =>
   encoded.includes('%') ? (JSON.parse(`"${decodeURIComponent(encoded)}"`) as string) : encoded

@@ -7,12 +7,12 @@
 // - The budget only counts. No queue drops a message because of it.
 
 /** From this share of the message memory on, sends to actors with a backlog are refused. The rest is for others. */
-export const BACKPRESSURE_BUDGET_SHARE = 0.8
+export const BACKPRESSURE_MEMORY_FRACTION = 0.8
 /** Messages that cannot be serialized may take this share of a thread's heap. Reaching it counts as a full budget. */
 const MAX_MESSAGE_HEAP_SHARE = 1 / 4
 /** Mailboxes serialize their messages once those take this many bytes, or this share of the heap or of the budget. */
-const HEAP_USE_BEFORE_PACKING = { bytes: 64 * 2 ** 20, share: 1 / 16 }
-const MAX_UNPUBLISHED_USAGE = { bytes: 256 * 1024, share: 1 / 512 }
+const HEAP_USE_BEFORE_SERIALIZING = { bytes: 64 * 2 ** 20, share: 1 / 16 }
+const MAX_UNREPORTED_MEMORY_CHANGE = { bytes: 256 * 1024, share: 1 / 512 }
 
 const KIB = 1024
 const PER_MILLE = 1000
@@ -29,7 +29,7 @@ export const [NO_BACKLOG, FEEDS_BACKLOG, HAS_BACKLOG] = [0, 1, 2]
 // Word offsets in the budget's shared memory. A backlog's entry has the actor's hash, its level and the writing thread.
 export const NEARLY_FULL_FLAG_INDEX = 0
 const THREAD_COUNT_INDEX = 1
-const LIMIT_KIB_INDEX = 2
+const MEMORY_LIMIT_KIB_INDEX = 2
 const THREAD_USAGE_OFFSET = 3
 const [USED_KIB, HEAP_PER_MILLE, MARK_COUNT, THREAD_WORDS] = [0, 1, 2, 3]
 const BACKLOG_LEVEL_TABLE_OFFSET = THREAD_USAGE_OFFSET + MAX_THREAD_IDS * THREAD_WORDS
@@ -37,18 +37,18 @@ const BACKLOG_LEVEL_TABLE_OFFSET = THREAD_USAGE_OFFSET + MAX_THREAD_IDS * THREAD
 export class MessageBudget {
   /** The budget's shared memory. A sender reads its nearly-full flag, and does further checks only if that is set. */
   readonly words: Int32Array
-  /** The heap bytes of this thread's queued messages. Code that takes them past `high` or `low` must call `publishUsage`. */
+  /** This thread's queued messages' heap bytes. Past `high` or `low`, call `reportMemoryUseToOtherThreads`. */
   heap = 0
   high = 0
   low = 0
   /** While queued messages take more heap bytes than this, mailboxes serialize their backlogs outside the heap. */
-  packAboveHeapBytes = Infinity
+  serializeAboveHeapBytes = Infinity
   readonly #thread: number
-  #packedBytes = 0
-  #publishedPackedBytes = 0
-  #publishedUsageKib = 0
+  #offHeapMessageBytes = 0
+  #lastReportedOffHeapBytes = 0
+  #lastReportedMemoryKib = 0
   #heapLimitBytes = Infinity
-  #publishStepBytes = MAX_UNPUBLISHED_USAGE.bytes
+  #maxUnreportedMemoryBytes = MAX_UNREPORTED_MEMORY_CHANGE.bytes
 
   constructor(memory: SharedArrayBuffer = MessageBudget.createMemory(), thread = 0) {
     this.words = new Int32Array(memory)
@@ -60,45 +60,50 @@ export class MessageBudget {
 
   /** Sets the process's memory limit for waiting messages, and the size of this thread's heap. */
   open(bytes: number, heapBytes = Infinity): void {
-    Atomics.store(this.words, LIMIT_KIB_INDEX, Math.min(Math.ceil(bytes / KIB), 2 ** 31 - 1))
+    Atomics.store(this.words, MEMORY_LIMIT_KIB_INDEX, Math.min(Math.ceil(bytes / KIB), 2 ** 31 - 1))
     this.#heapLimitBytes = MAX_MESSAGE_HEAP_SHARE * heapBytes
-    this.#publishStepBytes = Math.min(MAX_UNPUBLISHED_USAGE.bytes, MAX_UNPUBLISHED_USAGE.share * bytes)
-    this.packAboveHeapBytes = Math.min(
-      HEAP_USE_BEFORE_PACKING.bytes,
-      HEAP_USE_BEFORE_PACKING.share * Math.min(bytes, heapBytes),
+    this.#maxUnreportedMemoryBytes = Math.min(
+      MAX_UNREPORTED_MEMORY_CHANGE.bytes,
+      MAX_UNREPORTED_MEMORY_CHANGE.share * bytes,
+    )
+    this.serializeAboveHeapBytes = Math.min(
+      HEAP_USE_BEFORE_SERIALIZING.bytes,
+      HEAP_USE_BEFORE_SERIALIZING.share * Math.min(bytes, heapBytes),
     )
   }
 
   addHeapBytes(bytes: number): void {
     this.heap += bytes
-    if (this.heap > this.high || this.heap < this.low) this.publishUsage()
+    if (this.heap > this.high || this.heap < this.low) this.reportMemoryUseToOtherThreads()
   }
-  addPackedBytes(bytes: number): void {
-    this.#packedBytes += bytes
-    if (Math.abs(this.#packedBytes - this.#publishedPackedBytes) > this.#publishStepBytes) this.publishUsage()
+  addOffHeapBytes(bytes: number): void {
+    this.#offHeapMessageBytes += bytes
+    if (Math.abs(this.#offHeapMessageBytes - this.#lastReportedOffHeapBytes) > this.#maxUnreportedMemoryBytes)
+      this.reportMemoryUseToOtherThreads()
   }
-  publishUsage(): void {
+  reportMemoryUseToOtherThreads(): void {
     const { words, heap } = this
-    this.high = heap + this.#publishStepBytes
-    this.low = heap - this.#publishStepBytes
-    this.#publishedPackedBytes = this.#packedBytes
+    this.high = heap + this.#maxUnreportedMemoryBytes
+    this.low = heap - this.#maxUnreportedMemoryBytes
+    this.#lastReportedOffHeapBytes = this.#offHeapMessageBytes
     const at = THREAD_USAGE_OFFSET + this.#thread * THREAD_WORDS
-    const kib = Math.floor((heap + this.#packedBytes) / KIB)
-    if (Atomics.compareExchange(words, at + USED_KIB, this.#publishedUsageKib, kib) === THREAD_ENDED_SENTINEL) return
-    this.#publishedUsageKib = kib
+    const kib = Math.floor((heap + this.#offHeapMessageBytes) / KIB)
+    if (Atomics.compareExchange(words, at + USED_KIB, this.#lastReportedMemoryKib, kib) === THREAD_ENDED_SENTINEL)
+      return
+    this.#lastReportedMemoryKib = kib
     Atomics.store(words, at + HEAP_PER_MILLE, (PER_MILLE * heap) / this.#heapLimitBytes)
     for (let seen = 0; seen <= this.#thread;)
       seen = Atomics.compareExchange(words, THREAD_COUNT_INDEX, seen, this.#thread + 1)
-    this.updateUsedShare()
+    this.refreshUsedMemoryFraction()
   }
   /** Frees the share of the memory budget that an ended or lost thread of this process has held. */
   release(thread: number): void {
     Atomics.store(this.words, THREAD_USAGE_OFFSET + thread * THREAD_WORDS + USED_KIB, THREAD_ENDED_SENTINEL)
-    this.updateUsedShare()
+    this.refreshUsedMemoryFraction()
   }
 
   /** Returns the used share of the message memory, and corrects the nearly-full flag, which threads race to write. */
-  updateUsedShare(): number {
+  refreshUsedMemoryFraction(): number {
     const { words } = this
     let kib = 0
     let heap = 0
@@ -109,8 +114,8 @@ export class MessageBudget {
       kib += used
       heap = Math.max(heap, Atomics.load(words, at + HEAP_PER_MILLE))
     }
-    const share = Math.max(kib / (words[LIMIT_KIB_INDEX]! || Infinity), heap / PER_MILLE)
-    const isTight = share >= BACKPRESSURE_BUDGET_SHARE ? 1 : 0
+    const share = Math.max(kib / (words[MEMORY_LIMIT_KIB_INDEX]! || Infinity), heap / PER_MILLE)
+    const isTight = share >= BACKPRESSURE_MEMORY_FRACTION ? 1 : 0
     if (words[NEARLY_FULL_FLAG_INDEX] !== isTight) Atomics.store(words, NEARLY_FULL_FLAG_INDEX, isTight)
     return share
   }
@@ -143,9 +148,9 @@ export class MessageBudget {
    */
   mustPauseRemoteSendsTo(thread: number): boolean {
     if (this.words[NEARLY_FULL_FLAG_INDEX] === 0) return false
-    const share = this.updateUsedShare()
+    const share = this.refreshUsedMemoryFraction()
     const hasMarks = Atomics.load(this.words, THREAD_USAGE_OFFSET + thread * THREAD_WORDS + MARK_COUNT) > 0
-    return share >= (hasMarks ? BACKPRESSURE_BUDGET_SHARE : 1)
+    return share >= (hasMarks ? BACKPRESSURE_MEMORY_FRACTION : 1)
   }
 }
 

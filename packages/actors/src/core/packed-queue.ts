@@ -18,7 +18,7 @@ const MAX_CHUNK_BYTES = 64 * 1024
 const CHUNK_HEAP_BYTES = 400
 const OBJECT_HEAP_BYTES = 64
 
-export interface PackedRecord<T> extends Packed {
+export interface OffHeapQueueRecord<T> extends Packed {
   readonly tag: number
   readonly size: number
   readonly object: T | undefined
@@ -35,7 +35,7 @@ class Chunk<T> {
     this.bytes = new Uint8Array(size)
     this.words = new Int32Array(this.bytes.buffer)
   }
-  recordAt(at: number): PackedRecord<T> {
+  recordAt(at: number): OffHeapQueueRecord<T> {
     const { bytes, words } = this
     const start = 4 * (at + HEADER_WORDS)
     const object = this.objects[words[at + OBJECT]!]
@@ -44,7 +44,7 @@ class Chunk<T> {
 }
 const recordWordsFor = (length: number): number => HEADER_WORDS + ((length + 3) >> 2)
 
-export class PackedQueue<T> {
+export class OffHeapQueue<T> {
   count = 0
   readonly #budget: MessageBudget | undefined
   #firstChunk: Chunk<T> | undefined = undefined
@@ -76,7 +76,7 @@ export class PackedQueue<T> {
     if (length > MAX_LOOP_COPY_BYTES) copyBytes(body!.bytes, body!.start, body!.end, bytes, start)
     else for (let i = 0; i < length; i++) bytes[start + i] = body!.bytes[body!.start + i]!
     chunk.written += recordWordsFor(length)
-    this.#budget?.addPackedBytes(4 * recordWordsFor(length))
+    this.#budget?.addOffHeapBytes(4 * recordWordsFor(length))
     this.count++
   }
   #chunkWithRoomFor(words: number): Chunk<T> {
@@ -92,12 +92,12 @@ export class PackedQueue<T> {
   }
 
   /** Takes the oldest record. The queue must not be empty. */
-  shift(): PackedRecord<T> {
+  shift(): OffHeapQueueRecord<T> {
     const chunk = this.#firstChunk!
     const record = chunk.recordAt(this.#readPosition)
     const words = recordWordsFor(record.end - record.start)
     this.#readPosition += words
-    this.#budget?.addPackedBytes(-4 * words)
+    this.#budget?.addOffHeapBytes(-4 * words)
     this.count--
     if (this.#readPosition === chunk.written) {
       this.#readPosition = 0
@@ -108,7 +108,7 @@ export class PackedQueue<T> {
     return record
   }
   /** Yields the records, the oldest first, even if `shift` takes them meanwhile. */
-  *[Symbol.iterator](): Generator<PackedRecord<T>> {
+  *[Symbol.iterator](): Generator<OffHeapQueueRecord<T>> {
     for (let chunk = this.#firstChunk, at = this.#readPosition; chunk !== undefined; chunk = chunk.next, at = 0)
       for (; at < chunk.written; at += recordWordsFor(chunk.words[at + LENGTH]!)) yield chunk.recordAt(at)
   }

@@ -10,7 +10,7 @@ import type { Context } from '../core/context/context.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { hasOnlyStartedWork, hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
-import { actorsOfKeysServedElsewhere, warnOfDropped } from '../core/supervision/standing-work.ts'
+import { actorsWhoseKeyMovedToOtherNode, warnOfDropped } from '../core/supervision/standing-work.ts'
 import { cutContext } from '../core/supervision/cuts.ts'
 import { startedGoroutines } from '../core/supervision/started-goroutines.ts'
 import type { Cell } from '../core/turns/cell.ts'
@@ -41,8 +41,8 @@ export function setKeyServedByOtherNode(ctx: Sends, ref: AnyRef, isElsewhere: bo
   const { core } = receiver(ctx)
   const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
   if (cell === undefined) return
-  if (isElsewhere) actorsOfKeysServedElsewhere.add(cell)
-  else actorsOfKeysServedElsewhere.delete(cell)
+  if (isElsewhere) actorsWhoseKeyMovedToOtherNode.add(cell)
+  else actorsWhoseKeyMovedToOtherNode.delete(cell)
 }
 
 /** The actors that `stopIfRenewable` is about to stop. */
@@ -71,7 +71,7 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
     cutContext(cell)
   }
   cell.extra!.supervisor?.hold()
-  const ended = startedGoroutines(cell).map(goroutine => core.calls.awaitRunEnd(goroutine, 'replace'))
+  const ended = startedGoroutines(cell).map(goroutine => core.calls.awaitGoroutineEnd(goroutine, 'replace'))
   Promise.all(ended)
     .then(() => core.stop(cell.address, true))
     .catch(() => {}) // the system is closed
@@ -85,7 +85,7 @@ export function stopAsIdle(ctx: Sends): void {
 }
 
 /**
- * Returns the getters and prototypes that copying the caller's state would lose. Send both together, for `restoreStateShape`.
+ * Returns what copying the caller's state would lose. Send it with the state, for `restoreGettersAndPrototypes`.
  */
 export function stateGettersAndPrototypesOf(ctx: Sends): StateGettersAndPrototypes | undefined {
   return shapeOfState(receiver(ctx).cell!)

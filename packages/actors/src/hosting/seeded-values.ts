@@ -3,15 +3,15 @@
 // Invariants:
 // - They depend only on the time, the seed, and how many of their kind the turn has read. Stored runs rely on how.
 // - No value tells anything about the seed or another value.
-import type { ReplayedGlobals, ReplayedValues } from '../core/platform.ts'
+import type { DeterministicGlobals, DeterministicTimeAndRandom } from '../core/platform.ts'
 
 /** A turn's deterministic clock gains 1 ms per this many reads, so a loop that waits for the next millisecond ends. */
 const CLOCK_READS_BEFORE_1_MS_ADVANCE = 10_000
 /** The number of hexadecimal digits that fill the 52 bits of a double's fraction. */
 const DOUBLE_MANTISSA_HEX_DIGITS = 13
 
-export class SeededTimeAndRandom implements ReplayedValues {
-  readonly #globals: ReplayedGlobals
+export class SeededTimeAndRandom implements DeterministicTimeAndRandom {
+  readonly #globals: DeterministicGlobals
   readonly #time: number
   readonly #seed: () => string
   #clockReadCount = 0
@@ -19,7 +19,7 @@ export class SeededTimeAndRandom implements ReplayedValues {
   #uuidCount = 0
 
   /** Creates a turn's repeatable time and random values. `seed` is called only if it draws a number or a UUID. */
-  constructor(globals: ReplayedGlobals, time: number, seed: () => string) {
+  constructor(globals: DeterministicGlobals, time: number, seed: () => string) {
     this.#globals = globals
     this.#time = time
     this.#seed = seed

@@ -18,7 +18,7 @@ import type { Receiver } from '../api/channel.ts'
 import type { EventKind } from '../api/event.ts'
 import type { IdentityKind, KeyRule, Rule } from '../api/identity.ts'
 import type { AnyRef, Ref, ReplyOf } from '../api/ref.ts'
-import { type InputOf, oneOf, type Schema, schemaOf, schemasOf } from '../api/takes.ts'
+import { type InputOf, oneOf, type Schema, schemaFromValidator, schemasOf } from '../api/takes.ts'
 import type { Keyed } from '../hosting/hosted.ts'
 
 // ── types ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -355,7 +355,7 @@ function exposedHandlersOf(
   return new Map(all)
 }
 
-const ANY_VALUE_SCHEMA = schemaOf(value => ({ value }))
+const ANY_VALUE_SCHEMA = schemaFromValidator(value => ({ value }))
 /** Returns the schema of a signal's name at this door. `declared` is empty if the workflow has no schemas for signals. */
 function signalNameSchemaOf(
   to: ActorRef | KeyedRefs,

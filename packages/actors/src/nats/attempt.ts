@@ -5,7 +5,7 @@
 //   one its state.
 // - An event is tried again only on the state that it had met before, or if its handler is idempotent.
 import { inside } from '../api/wrapper.ts'
-import { findStateShape, restoreStateShape } from '../core/actors/state-shape.ts'
+import { findGettersAndPrototypes, restoreGettersAndPrototypes } from '../core/actors/state-shape.ts'
 import { type BehaviorValue, plainOf, stateOf } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { messageOf, NotSendable, relocated } from '../core/errors.ts'
@@ -75,7 +75,7 @@ export class EventHandlingAttempt {
     const copy = <T>(value: T): T => cell.core.copyFor(value, cell) as T
     const newState = (): unknown => stateOf(inner, copy, copy(cell.init), undefined)
     try {
-      const parts = [plainOf(inner, ctx.state), findStateShape(inner, ctx.state, newState)] as const
+      const parts = [plainOf(inner, ctx.state), findGettersAndPrototypes(inner, ctx.state, newState)] as const
       const [plain, shape] = cell.core.copyFor(parts, cell) as typeof parts
       return () => {
         if (
@@ -83,7 +83,7 @@ export class EventHandlingAttempt {
           Object.values(inner.options ?? {}).some(rules => rules?.interleave && !rules.readonly)
         )
           throw new Error('an interleaving handler may have changed it meanwhile')
-        ctx.state = restoreStateShape(
+        ctx.state = restoreGettersAndPrototypes(
           shape,
           () => (inner.restore === undefined ? plain : inner.restore(plain)),
           newState,

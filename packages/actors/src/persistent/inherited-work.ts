@@ -41,7 +41,7 @@ export function takeWorkToPassOn(activation: Activation): InheritedWork {
   const subscriptions = [...(extra.subscriptions ?? [])].filter(([, one]) => one.isAwaited ?? isOfCall(one.method))
   for (const [token] of subscriptions) extra.subscriptions!.delete(token)
   activation.bypass(() => unsubscribeAll(cell))
-  for (const pipe of extra.pipes?.values() ?? []) pipe.isRedirectedToKey = isOfCall(pipe.method)
+  for (const pipe of extra.pipes?.values() ?? []) pipe.isResultForSuccessorActor = isOfCall(pipe.method)
   const children = [
     ...extra.children().map(({ address }) => address),
     ...(extra.remoteChildren?.values() ?? []),

@@ -10,7 +10,7 @@ import type { Context } from '../core/context/context.ts'
 import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping } from '../core/supervision/stop.ts'
 import { reincarnate } from '../core/supervision/lifecycle.ts'
-import { replaceEarlierTimers } from '../core/supervision/renewed-work.ts'
+import { cancelTimersReplacedByStartedHook } from '../core/supervision/renewed-work.ts'
 import { markSelfInitiatedStop } from '../core/supervision/returned-messages.ts'
 import { watchForDuplicateGoroutines } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
@@ -195,7 +195,7 @@ export class KeyLifecycle {
     const { cell, behavior, storedState, data, startReminders } = this.#activation
     const started = (): void => {
       // If this actor has restarted after a turn's timeout, timers that `started` sets replace the inherited ones.
-      replaceEarlierTimers(cell, this.#why, this.#activation.hasInheritedWork)
+      cancelTimersReplacedByStartedHook(cell, this.#why, this.#activation.hasInheritedWork)
       if (this.#mayServe(this.#ownership.started(this.#conditions))) serve()
     }
     if (behavior.started === undefined) {

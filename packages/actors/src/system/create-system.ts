@@ -13,14 +13,14 @@ import type { NodeOptions } from './options/node-options.ts'
 import type { SystemOptions } from './options/options.ts'
 import type { System } from './system.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { asPlainRuntimeHooks } from '../core/values/plain.ts'
+import { nodeClassDetector } from '../core/values/plain.ts'
 import { isNodeClass } from '../runtime/modules/node-classes.ts'
 import { enableCompileCache } from '../runtime/modules/compile-cache.ts'
 
 // Set here, because a program loads this file before it defines anything.
 evaluationHooks.findRequired = findRequired
 evaluationHooks.withoutLoaderQuery = withoutLoaderQuery
-asPlainRuntimeHooks.isNodeClass = isNodeClass
+nodeClassDetector.isNodeClass = isNodeClass
 
 /**
  * Starts a system: the threads that host actors and, with `node`, this process's place in a cluster. Rejects with

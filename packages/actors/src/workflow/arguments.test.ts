@@ -11,7 +11,7 @@ const run = async (): Promise<void> => {}
 const child = workflow(import.meta, { name: 'checked child', input: timelineSchema, run })
 
 function newContext(): Promise<Ctx> {
-  const facts = { replayedGlobals: { replayUntilMicrotasksDrain() {} } } as RunFacts
+  const facts = { deterministicGlobals: { replayUntilMicrotasksDrain() {} } } as RunFacts
   const journal = { ended: [], open: [] } as unknown as Journal
   return new Promise(resolve => new Execution(facts).start(async ctx => resolve(ctx), journal))
 }

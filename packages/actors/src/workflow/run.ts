@@ -199,7 +199,7 @@ export class Run implements StepOwner, EndingRun {
   #facts(): RunFacts {
     const { store } = this
     const { id, version, beganAt, firstBeganAt = beganAt! } = store.state
-    const { asyncContext, replayedGlobals } = store.keyData.core.platform
+    const { asyncContext, deterministicGlobals } = store.keyData.core.platform
     // Unsafe workflow code halts the run as stuck, except while replaying its history, so that `resume` can go on.
     const objectTo = (why: string): void => void (this.#isMuted || store.state.isCancelled || this.getStuck(why, true))
     return {
@@ -210,10 +210,10 @@ export class Run implements StepOwner, EndingRun {
       key: store.keyData.key,
       log: this.#log(),
       asyncContext,
-      replayedGlobals: replayedGlobals!,
+      deterministicGlobals: deterministicGlobals!,
       seedAt: moment =>
         observers.get(store.keyData.core)?.seedAt(store.state, moment) ??
-        seedOfMoment((this.#seed ??= store.state.seed ?? replayedGlobals!.newSecret()), moment),
+        seedOfMoment((this.#seed ??= store.state.seed ?? deterministicGlobals!.newSecret()), moment),
       isCancelled: () => store.state.isCancelled === true,
       progress: value => this.#setProgress(value),
       onFault: () => {

@@ -2,14 +2,14 @@
 //
 // Invariant: a door accepts only the signals that it names, and shows neither the results nor the errors of steps.
 import type { Handler } from '../core/behaviors/definition.ts'
-import { type DependentSchema, oneOf, type Schema, schemaOf, takes, type Validated } from '../api/takes.ts'
+import { type DependentSchema, oneOf, type Schema, schemaFromValidator, takes, type Validated } from '../api/takes.ts'
 import { isInternalRefusal } from '../core/values/declared-refusals.ts'
 import type { RunInfo, TimelineEntry } from './status.ts'
 
 const refuse = (message: string): Validated<never> => ({ issues: [{ message }] })
 
 /** Accepts the options of `timeline`, except `values`: the results of steps stay inside. */
-export const timelineSchema: Schema = schemaOf(value => {
+export const timelineSchema: Schema = schemaFromValidator(value => {
   if (value === undefined) return { value }
   if (typeof value !== 'object' || value === null) return refuse('this must be an object')
   const { after = 0, limit = 1, ...rest } = value as Record<string, unknown>
@@ -31,12 +31,12 @@ function withoutInternalError<T extends Pick<RunInfo, 'error'>>(from: T): T {
   return isInternal ? { ...from, error: { code: error.code, message: REDACTED_REASON } } : from
 }
 /** Filters a workflow's `status` reply for HTTP callers, as its `why` may quote an internal error. */
-export const publicStatusSchema: Schema = schemaOf(reply => {
+export const publicStatusSchema: Schema = schemaFromValidator(reply => {
   const info = withoutInternalError(reply as RunInfo)
   return { value: info.why === undefined ? info : { ...info, why: info.error?.message ?? REDACTED_REASON } }
 })
 /** Filters a workflow's `timeline` reply for HTTP callers, who must not see the results and errors of steps. */
-export const publicTimelineSchema: Schema = schemaOf(reply => ({
+export const publicTimelineSchema: Schema = schemaFromValidator(reply => ({
   value: (reply as TimelineEntry[]).map(entry => ({
     ...withoutInternalError(entry),
     failures: entry.failures.map(failure => ({ ...failure, error: REDACTED_REASON })),
@@ -47,7 +47,7 @@ export const publicTimelineSchema: Schema = schemaOf(reply => ({
 export function withSignalSchemas(signals: Readonly<Record<string, Schema>> | undefined, handler: Handler): Handler {
   const names = Object.keys(signals ?? {})
   const value: DependentSchema = {
-    ...schemaOf(given => ({ value: given })),
+    ...schemaFromValidator(given => ({ value: given })),
     '~choose': ([chosen]) => signals![chosen as string],
   }
   return Object.assign(signals ? (takes([oneOf(names), value], handler) as Handler) : handler, { '~signals': names })

@@ -4,7 +4,7 @@ import { select } from '@troupe/actors'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Ring } from '../../src/core/channels/ring/ring.ts'
 import { Gauge } from '../../src/core/channels/ring/gauge.ts'
-import type { HeapBufferReason } from '../../src/core/channels/way-choice.ts'
+import type { ReasonToMoveBufferToHeap } from '../../src/core/channels/way-choice.ts'
 import { chanOf } from './cores.ts'
 import { block, everywhere, hasRing, onRings, upTo } from './ring-cores.ts'
 
@@ -81,7 +81,15 @@ describe("a channel's cost per value does not grow with its backlog of unreceive
       expect(upTo(4_999).map(() => receiver!.tryReceive()?.value)).toEqual(upTo(5_000).slice(1))
     }))
 
-  const REASONS: HeapBufferReason[] = ['sealed', 'order', 'threadEnded', 'localUse', 'oversized', 'otherNode', 'misfit']
+  const REASONS: ReasonToMoveBufferToHeap[] = [
+    'sealed',
+    'order',
+    'threadEnded',
+    'localUse',
+    'oversized',
+    'otherNode',
+    'misfit',
+  ]
   REASONS.push('inTransit', 'returnedValue', 'overtaken', 'leaving', 'failure')
   describe.each([Number(process.env['BACKLOG'] ?? 2_000)])('a backlog of %i values', count => {
     test.each(REASONS)(
@@ -94,7 +102,7 @@ describe("a channel's cost per value does not grow with its backlog of unreceive
           expect(poller!.tryReceive()).toEqual({ value: 0 })
           for (const n of upTo(10)) {
             await cores.sim.sleep(100)
-            chanOf([home, poller][n % 2]!).requestHeapBuffer(reason)
+            chanOf([home, poller][n % 2]!).requestBufferMoveToHeap(reason)
             expect(await poller!.receive()).toEqual({ value: n + 1 })
           }
           expect(copied()).toBeLessThanOrEqual(2 * count)

@@ -1,7 +1,7 @@
 // Lets `lookup(replicated(behavior), name)` find a replicated actor. Unlike a spawn, it never founds a group.
 import type { AnyBehavior, Context } from '@troupe/actors'
 import { behaviorNamed, keyed, namesIn } from '@troupe/actors/hosting'
-import { hostFinders } from '@troupe/actors/internal'
+import { hostedActorFinders } from '@troupe/actors/internal'
 import { checkGroupExistence } from './group-supervisor.ts'
 import { replica } from './replica-actor.ts'
 import { CALL, groupProxy } from './replica-client.ts'
@@ -9,7 +9,7 @@ import type { GroupSpec } from './replica-spec.ts'
 
 type LookupContext = Pick<Context, 'lookup'>
 
-hostFinders.set('replicated', {
+hostedActorFinders.set('replicated', {
   async find(by: LookupContext, hosted: AnyBehavior, group: string) {
     const names = namesIn(hosted) as Extract<ReturnType<typeof namesIn>, { inner: unknown }>
     const inner = await behaviorNamed(by, names.inner)

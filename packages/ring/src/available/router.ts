@@ -21,7 +21,14 @@ import {
   SystemClosed,
 } from '@troupe/actors'
 import { detached, readCall, remainingTime, slotOf, rulesOf, sites, writeCall } from '@troupe/actors/hosting'
-import { clock, FLUSH, type FollowerWire, type LastingScope, supports, type TimerData } from '@troupe/actors/internal'
+import {
+  clock,
+  FLUSH,
+  type SerializedSubscriber,
+  type LastingScope,
+  supports,
+  type TimerData,
+} from '@troupe/actors/internal'
 import { deferReply } from '../sharding/deferred-reply.ts'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
@@ -301,7 +308,7 @@ export class Router {
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
     if (method === SERVED) return this.#handleMissedEventsReport(key, args[0] === true)
     if (method === SHARE_SUBSCRIBERS_METHOD)
-      return this.#actors.acceptSubscribersFromReplica(key, args[0] as FollowerWire[])
+      return this.#actors.acceptSubscribersFromReplica(key, args[0] as SerializedSubscriber[])
     const builtIn = method.startsWith('~') ? readCall(method, args) : undefined
     const handler = builtIn?.handler ?? method
     const owner = hops >= MAX_HOPS ? this.#nodeForMessageAtHopLimit(hops, key) : this.#destinationOf(ctx, key, handler)

@@ -13,7 +13,7 @@ import {
   stateGettersAndPrototypesOf,
   stateOfParent,
   stopAsIdle,
-  restoreStateShape,
+  restoreGettersAndPrototypes,
 } from '@troupe/actors/internal'
 import { definitionOf } from './definition.ts'
 import type { KeptState, ShardKeys } from './saved-keys.ts'
@@ -70,7 +70,7 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
       state: ({ init, kept }: PassivatableInit) => {
         if (kept === undefined) return state(init)
         const build = (): unknown => (restore === undefined ? kept.state : restore(kept.state))
-        return restoreStateShape(kept.shape, build, () => state(init))
+        return restoreGettersAndPrototypes(kept.shape, build, () => state(init))
       },
       handlers: {
         ...handlers,

@@ -3,7 +3,7 @@
 // Invariants:
 // - The platform's async context holds a RunningCode or nothing, and only this file reads it.
 // - A plain handler runs without a record, because setting one costs many times as much as a short turn.
-import type { Platform, ReplayedValues } from '../platform.ts'
+import type { Platform, DeterministicTimeAndRandom } from '../platform.ts'
 import type { Asker } from './ask.ts'
 import type { Chain } from './chain.ts'
 import type { RevocableTurn } from './revocable-turn.ts'
@@ -14,7 +14,7 @@ interface RunningCode {
   /** The ask that a cancellable turn handles. */
   readonly cancellation?: Asker | undefined
   /** True while an abort listener of a cancelled turn's signal is running. */
-  readonly isAbortListener?: true
+  readonly isInAbortListener?: true
   /** The turn of a persistent actor. Null for code that is certain to work for none, such as a system's listener. */
   readonly transaction?: RevocableTurn | null
   /** Set in the function of a transaction over several actors, which runs in no turn. */
@@ -26,9 +26,9 @@ interface RunningCode {
   /** Takes the unhandled rejections of a workflow's function, where a branch may fail days before it is awaited. */
   readonly onRejection?: (reason: unknown) => void
   /** Set in a workflow function: returns its replayed time and random numbers while it runs. */
-  readonly replayed?: () => ReplayedValues | undefined
+  readonly replayed?: () => DeterministicTimeAndRandom | undefined
   /** Set while a workflow function runs: called for each of its `Promise.race` and `Promise.any` calls. */
-  readonly onRace?: (entrants: Iterable<unknown>, result: Promise<unknown>) => void
+  readonly onPromiseRaceOrAny?: (entrants: Iterable<unknown>, result: Promise<unknown>) => void
   /** Set while a workflow function runs: called with the file and line whenever the function draws random bytes. */
   readonly onRandomBytes?: (call: string) => void
 }

@@ -25,7 +25,7 @@ export interface StateGettersAndPrototypes {
 export type InitialStateFactory = () => unknown
 
 /** Lists what serializing a state would lose, such as getters, if anything. Throws NotSendable if unrestorable. */
-export function findStateShape(
+export function findGettersAndPrototypes(
   behavior: BehaviorValue,
   state: unknown,
   newState: InitialStateFactory,
@@ -80,7 +80,7 @@ export function getterAt(state: unknown, path: FieldPath): PropertyDescriptor | 
 }
 
 /** Builds a state from its serialized copy, then restores the getters, null prototypes and ref options in `shape`. */
-export function restoreStateShape(
+export function restoreGettersAndPrototypes(
   shape: StateGettersAndPrototypes | undefined,
   build: () => unknown,
   newState: InitialStateFactory,

@@ -16,12 +16,12 @@ type PathStep = string | number | undefined
 const lookUpGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, name: string) => unknown
 
 /** Returns the parts of a state that no `snapshot` or `restore` hook rebuilds, at their original paths. */
-export function statePartsCopiedAsIs(behavior: BehaviorValue, state: unknown): unknown {
+export function statePartsWithoutSnapshotHook(behavior: BehaviorValue, state: unknown): unknown {
   if (behavior.snapshot === undefined && behavior.restore === undefined) return state
   const inner = behavior[wraps]?.inner
   if (inner === undefined) return undefined
   const layers = state as Record<string, unknown>
-  return { [OWN]: layers[OWN], [INNER]: statePartsCopiedAsIs(inner, layers[INNER]) }
+  return { [OWN]: layers[OWN], [INNER]: statePartsWithoutSnapshotHook(inner, layers[INNER]) }
 }
 
 /** True if a plain object has no getter and no hidden property. */
@@ -46,7 +46,7 @@ export class StateCopyAnalysis {
 
   /** Walks the state. Throws NotSendable for a hidden property, which a copy of the state would lose. */
   constructor(behavior: BehaviorValue, state: unknown) {
-    const root = statePartsCopiedAsIs(behavior, state)
+    const root = statePartsWithoutSnapshotHook(behavior, state)
     const holders = this.#parentByObject
     if (typeof root === 'object' && root !== null) holders.set(root, undefined)
     // Iterating a Map also visits the entries added meanwhile, so this loop walks the whole state without recursion.

@@ -39,7 +39,7 @@ export const KEY_ACTOR_STOPPING = 'ends'
 /** The method by which a stopping actor returns a queued message to its shard, with its id and the original call. */
 export const RETURNED_MESSAGE_METHOD = '~returned'
 /** The key under which a router queues the messages that a stopping actor left unhandled, apart from newer ones. */
-export const queueKeyForReturnedMessages = (key: string): string => `${key}\0returned`
+export const queueKeyForUnhandledMessages = (key: string): string => `${key}\0returned`
 
 const CALLER_PREFIX = '~as '
 /**

@@ -94,7 +94,7 @@ export function reportGoroutineFailure(channels: SendableChannels, cell: Cell | 
 
 /** Records `owner` as a sender. Call it at the first send through a channel end, and at each after a sender threw. */
 export function recordChannelSend(chan: Chan, owner: Cell | undefined): true {
-  if (owner === undefined || !recordChannelRole(chan, owner, 'sender')) chan.hasOtherSender = true
+  if (owner === undefined || !recordChannelRole(chan, owner, 'sender')) chan.hasUntrackedSender = true
   if ((chan.stream?.status.senderFailure?.phase ?? 'pending') !== 'pending') reportSenderEvent(chan, 'sent')
   return true
 }
@@ -133,9 +133,9 @@ function senderReportOf(chan: Chan | undefined): ChannelSendersReport {
     if (role === 'sender' || (role === 'undecided' && kind === 'here')) return REPORT_ASSUMING_LIVE_SENDER
     if (kind !== 'supervised') (kind === 'here' ? readers : elsewhere).push(id())
   }
-  return [false, elsewhere, readers, chan?.hasOtherSender === true]
+  return [false, elsewhere, readers, chan?.hasUntrackedSender === true]
 }
-async function askForSenders({ core, chan }: Home, thread: number): Promise<ChannelSendersReport> {
+async function askThreadForChannelSenders({ core, chan }: Home, thread: number): Promise<ChannelSendersReport> {
   if (thread === core.platform.thread) return senderReportOf(chan)
   if (!supports(core.nodes.releaseOf(thread), 'failedSenders')) return REPORT_ASSUMING_LIVE_SENDER
   // If the asked thread is lost, assume that it has a sender. The channel's owner then asks the other threads again.
@@ -145,24 +145,24 @@ async function askForSenders({ core, chan }: Home, thread: number): Promise<Chan
 }
 
 /** The channels for which other threads are being asked if a sender is left, with whether the answers are stale. */
-const runningSenderChecks = new WeakMap<Home, { isStale: boolean }>()
+const pendingChecksForLiveSenders = new WeakMap<Home, { isStale: boolean }>()
 
 /** Fails a channel for good if a sender has thrown and none is left. Call it whenever the senders or peers change. */
 export async function failChannelIfNoSenderLeft(home: Home): Promise<void> {
-  const running = runningSenderChecks.get(home)
+  const running = pendingChecksForLiveSenders.get(home)
   if (running !== undefined) return void (running.isStale = true)
   const { chan, core } = home
   const isOpen = (): boolean => chan.home === home && (chan.stream!.status.senderFailure?.phase ?? 'final') !== 'final'
   const check = { isStale: true }
   let answers: ChannelSendersReport[] = []
-  runningSenderChecks.set(home, check)
+  pendingChecksForLiveSenders.set(home, check)
   while (check.isStale && isOpen()) {
     check.isStale = false
     await core.sleep(SENDER_FAILURE_GRACE_MS)
     const threads = [core.platform.thread, ...(home.peers?.all.map(({ thread }) => thread) ?? [])]
-    answers = await Promise.all(threads.map(thread => askForSenders(home, thread)))
+    answers = await Promise.all(threads.map(thread => askThreadForChannelSenders(home, thread)))
   }
-  runningSenderChecks.delete(home)
+  pendingChecksForLiveSenders.delete(home)
   if (!isOpen()) return
   const readers = new Set(answers.flatMap(answer => answer[2]))
   if (chan.stream!.status.senderFailure!.mayBeReader && answers.some(answer => answer[3]))

@@ -18,7 +18,7 @@ import { discard, type HeldValue, isDetached, takeOffered, withEndsDecoded } fro
 import { type Loan, stopPrefetches } from './remote/loans.ts'
 import type { ChannelPeers } from './remote/peers.ts'
 import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, RECEIVES, SENDS } from './way.ts'
-import type { ChannelValuePreview } from './preview.ts'
+import type { NextValuesForTryReceive } from './preview.ts'
 import type { Room } from './remote/room.ts'
 import type { RingControl } from './ring-control.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
@@ -55,11 +55,11 @@ export class Home {
   /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
   /** Until `received` reaches this count, the buffered values include some already copied to shared memory. */
-  copiedBacklogEnd = 0
+  endOfValuesCopiedToSharedMemory = 0
   /** True if the buffered values were copied to shared memory a second time, for a thread that polls the channel. */
-  isBacklogCopiedTwice = false
+  wasRecopiedToSharedMemory = false
   /** A copy of the next values in shared memory, so that `tryReceive` on other threads of the process can take them. */
-  preview: ChannelValuePreview | undefined = undefined
+  preview: NextValuesForTryReceive | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
   received = 0
@@ -104,7 +104,7 @@ export class Home {
   get readiness(): number {
     const { state, buffer, chan } = this
     if (chan.way.kind === 'ring') return chan.way.readiness
-    if (state === 'closed' && buffer.count === 0 && this.pauses === 0 && !this.#isAwaitingReturnedValues())
+    if (state === 'closed' && buffer.count === 0 && this.pauses === 0 && !this.#isAwaitingDeliveryConfirmation())
       return CAN_RECEIVE | CAN_SEND | IS_DRAINED
     const canReceive = buffer.count > 0 || this.senders.first !== undefined
     const canSend = state !== 'open' || buffer.count < this.capacity || !this.blocked
@@ -149,7 +149,7 @@ export class Home {
       const { count } = this.buffer
       this.buffer.push(sent)
       this.preview?.afterSend()
-      this.preview?.beforeDrop()
+      this.preview?.beforeOldestValueDropped()
       if (this.buffer.count <= count) return true // a try has made room
       dropped = this.buffer.shift()
     }
@@ -192,7 +192,7 @@ export class Home {
       if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return value
     }
-    if (this.state === 'closed' && (isPoll || !this.#isAwaitingReturnedValues())) {
+    if (this.state === 'closed' && (isPoll || !this.#isAwaitingDeliveryConfirmation())) {
       this.#hasEndedReceiver = true
       return DRAINED
     }
@@ -211,7 +211,7 @@ export class Home {
   /** Takes back the value of a stopped receiver, ahead of later values, even if the channel is full or closed. */
   putBack(value: HeldValue): void {
     const { buffer, core, chan } = this
-    chan.requestHeapBuffer('returnedValue')
+    chan.requestBufferMoveToHeap('returnedValue')
     // Nobody expects further values from a producer that its reader has cancelled.
     const mayBeMissed = (this.#hasEndedReceiver || this.peers?.hasSentEnd) && !chan.stream?.status.isCancelled
     if (mayBeMissed) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
@@ -425,14 +425,14 @@ export class Home {
     for (let sender = this.#take(this.senders); sender !== undefined; sender = this.#take(this.senders)) sender.ended()
     if (this.buffer.count > 0) return
     if (this.state !== 'closed') return stopPrefetches(this)
-    if (this.#isAwaitingReturnedValues()) return
+    if (this.#isAwaitingDeliveryConfirmation()) return
     for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers)) {
       this.#hasEndedReceiver = true
       waiter.ended()
     }
   }
   /** True until the threads that got a drained channel's last values have confirmed them. Asks them if need be. */
-  #isAwaitingReturnedValues(): boolean {
+  #isAwaitingDeliveryConfirmation(): boolean {
     if (this.peers === undefined || this.peers.served.size === 0) return this.#pendingDeliveryConfirmations > 0
     this.#pendingDeliveryConfirmations++
     void withTimeout(this.core, MAX_PAUSE_MS, this.peers.confirmValuesDelivered()).then(() => {
@@ -468,7 +468,7 @@ export class Home {
  */
 export function decodeBufferedEnds(home: Home): void {
   const { buffer, chan, core } = home
-  chan.requestHeapBuffer('unshared')
+  chan.requestBufferMoveToHeap('unshared')
   if (buffer.count === 0) return
   void Promise.resolve().then(() => {
     home.preview?.interrupt() // or a try would decode the same ends again

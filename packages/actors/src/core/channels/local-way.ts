@@ -21,7 +21,7 @@ export class LocalChannelAccess implements ChannelAccess<Wait> {
     const chan = this.#chan
     if (this.#home.state !== 'open' || chan.isClosing) throw closedError(chan.id, 'send')
     const held = hold(chan.core, value)
-    return this.#sendHeldValue(held, 'send') ? NOTHING : held
+    return this.#trySendPreparedValue(held, 'send') ? NOTHING : held
   }
   offer(value: unknown, call: SendMethodName, owner: Cell | undefined): boolean {
     const home = this.#home
@@ -30,17 +30,17 @@ export class LocalChannelAccess implements ChannelAccess<Wait> {
     if (key !== undefined && owner !== undefined) recordSentTo(core.channels, owner, key)
     home.preview?.beforeSend()
     if (call === 'trySend') home.room?.gauge?.markPolled()
-    if (!home.blocked) return this.#sendHeldValue(offer(core, value), call)
+    if (!home.blocked) return this.#trySendPreparedValue(offer(core, value), call)
     home.peers?.revoke()
     return false
   }
   /** Sends a value without waiting. Checks again that the channel is open, as copying the value may have run user code. */
-  #sendHeldValue(held: HeldValue, call: SendMethodName): boolean {
+  #trySendPreparedValue(held: HeldValue, call: SendMethodName): boolean {
     const chan = this.#chan
     const home = this.#home
     // For a channel that no other thread knows, the local state is enough to tell that it is open.
     if (home.state !== 'open' || (chan.key ?? chan.broken) !== undefined) chan.checkOpen(call)
-    if (chan.way !== this) chan.requestHeapBuffer('order') // a getter may have sent an end of this channel
+    if (chan.way !== this) chan.requestBufferMoveToHeap('order') // a getter may have sent an end of this channel
     home.sent++
     home.noSender = undefined
     if (home.peers?.hasOwnFramesInTransit !== true) return home.place(held, false, call === 'trySend')

@@ -25,19 +25,19 @@ import { NOTHING } from './way.ts'
 const MIN_INTERVAL_MS = 0.5
 const DELAY_MS = 2
 /** The initial number of slots in the shared-memory copy of a channel's next values. A huge backlog gets no more. */
-const INITIAL_PREVIEW_CELLS = 64
+const INITIAL_SHARED_COPY_SLOTS = 64
 /** The shared-memory copy of a channel's next values takes no further value once it has this many bytes. */
-const MAX_PREVIEW_BYTES = 4 * 2 ** 20
+const MAX_SHARED_COPY_BYTES = 4 * 2 ** 20
 /** A large shared-memory copy of values that `tryReceive` does not empty delays the next by 1 ms per this much. */
-const PREVIEW_COPY_RATE_PER_MS = { values: 64, bytes: 2 ** 18 }
+const COPY_TO_SHARED_MEMORY_PER_MS = { values: 64, bytes: 2 ** 18 }
 
 /** Returns the key under which a channel's preview (its next values in shared memory) is listed. No channel has it. */
-const previewRingNameOf = (key: ChannelKey): RingBufferKeyAndCapacity => ({
+const sharedCopyKeyAndCapacityOf = (key: ChannelKey): RingBufferKeyAndCapacity => ({
   key: keyOf(birthOf(key) + 2 ** 16, serialOf(key)),
   capacity: MAX_VALUES_TO_MOVE,
 })
 
-interface PublishedPreview {
+interface SharedCopyOfNextValues {
   readonly hold: RingHold
   readonly gauge: Gauge
   /** For each previewed value: its waiting sender, unless it is buffered, the channel ends that its copy pins, and its size. */
@@ -48,44 +48,49 @@ interface PublishedPreview {
   state: 'filling' | 'whole' | 'partial'
 }
 
-const hasLostValuesToTries = ({ hold, values }: PublishedPreview): boolean => hold.ring.count < values.length
+const hasTryReceiveTakenValues = ({ hold, values }: SharedCopyOfNextValues): boolean => hold.ring.count < values.length
 
-export class ChannelValuePreview {
+export class NextValuesForTryReceive {
   readonly #home: Home
   readonly #timer = new Alarm(() => this.#publish())
-  #nextPreviewAt = 0
-  #publishedPreview: PublishedPreview | undefined = undefined
+  #nextCopyToSharedMemoryAt = 0
+  #sharedCopyOfNextValues: SharedCopyOfNextValues | undefined = undefined
 
   constructor(home: Home) {
     this.#home = home
   }
   /** Ends the shared-memory copy of the channel's next values. Call it before each operation of the owning thread. */
   interrupt(): void {
-    if (this.#publishedPreview !== undefined) this.#endPreview(this.#publishedPreview)
+    if (this.#sharedCopyOfNextValues !== undefined) this.#dropSharedCopyOfValues(this.#sharedCopyOfNextValues)
     if (this.#timer.slot >= 0) return
     const { timers, platform } = this.#home.core
-    timers.set(this.#timer, Math.max(this.#nextPreviewAt, platform.now() + DELAY_MS))
-    this.publishSoon()
+    timers.set(this.#timer, Math.max(this.#nextCopyToSharedMemoryAt, platform.now() + DELAY_MS))
+    this.copyToSharedMemorySoon()
   }
   /** Withdraws the shared-memory copy of the channel's next values, but only if a `tryReceive` has taken some. */
-  endIfValuesTaken(): void {
-    if (this.#publishedPreview !== undefined && hasLostValuesToTries(this.#publishedPreview)) this.interrupt()
+  dropSharedCopyIfValuesTaken(): void {
+    if (this.#sharedCopyOfNextValues !== undefined && hasTryReceiveTakenValues(this.#sharedCopyOfNextValues))
+      this.interrupt()
   }
   /** Ends the preview, unless a send can only add to the buffer that it shows. */
   beforeSend(): void {
-    const shown = this.#publishedPreview
+    const shown = this.#sharedCopyOfNextValues
     const hasWaiters = (this.#home.senders.first ?? this.#home.receivers.first) !== undefined
-    if (shown === undefined || shown.state === 'filling' || hasWaiters || hasLostValuesToTries(shown)) this.interrupt()
+    if (shown === undefined || shown.state === 'filling' || hasWaiters || hasTryReceiveTakenValues(shown))
+      this.interrupt()
   }
   /** Shows a value that has entered the buffer at once, as its sender may go on to block this thread. */
   afterSend(): void {
-    if (this.#publishedPreview?.state === 'whole') this.#extend(this.#publishedPreview)
-    else if (this.#publishedPreview === undefined && this.#home.core.platform.now() >= this.#nextPreviewAt)
+    if (this.#sharedCopyOfNextValues?.state === 'whole') this.#extend(this.#sharedCopyOfNextValues)
+    else if (
+      this.#sharedCopyOfNextValues === undefined &&
+      this.#home.core.platform.now() >= this.#nextCopyToSharedMemoryAt
+    )
       this.#publish()
   }
   /** Hides the oldest value, which the buffer is about to drop. If a try has been faster, that value leaves the buffer here. */
-  beforeDrop(): void {
-    const shown = this.#publishedPreview
+  beforeOldestValueDropped(): void {
+    const shown = this.#sharedCopyOfNextValues
     if (shown === undefined) return
     const { ring } = shown.hold
     const scratch = this.#home.core.channels.rings!.remaining
@@ -93,12 +98,12 @@ export class ChannelValuePreview {
     ring.freeTaken()
     const { pins, bytes } = shown.values.shift()!
     shown.bytes -= bytes
-    this.#unpinSoon(pins)
+    this.#releaseChannelEndsSoon(pins)
   }
   /** Copies the next values to shared memory after this operation, before a channel end being sent can be polled. */
-  publishSoon(): void {
+  copyToSharedMemorySoon(): void {
     const { platform, channels } = this.#home.core
-    if (platform.now() >= this.#nextPreviewAt) channels.entries.deferCopyToRingBuffer(() => this.#publish())
+    if (platform.now() >= this.#nextCopyToSharedMemoryAt) channels.entries.deferCopyToRingBuffer(() => this.#publish())
   }
   #publish(): void {
     const { chan, core, buffer, senders, peers, preview, pauses } = this.#home
@@ -106,18 +111,18 @@ export class ChannelValuePreview {
       preview !== this ||
       chan.home !== this.#home ||
       chan.way.kind === 'ring' ||
-      this.#publishedPreview !== undefined
+      this.#sharedCopyOfNextValues !== undefined
     )
       return
     if ((chan.broken ?? core.channels.closed) !== undefined || pauses > 0) return
     if (buffer.count === 0 && senders.first === undefined) return
     if (peers!.entry.pins === 0 && !peers!.all.some(({ thread }) => thread < FIRST_REMOTE_THREAD)) return
-    const entry = previewRingNameOf(chan.key!)
+    const entry = sharedCopyKeyAndCapacityOf(chan.key!)
     const gauge = Gauge.open(core.platform.gauges, entry.key, 0)
-    const hold = gauge && core.channels.ensureRings().create(entry, INITIAL_PREVIEW_CELLS)
+    const hold = gauge && core.channels.ensureRings().create(entry, INITIAL_SHARED_COPY_SLOTS)
     if (hold === undefined) return gauge?.release()
     if (this.#timer.slot >= 0) core.timers.clear(this.#timer)
-    const shown: PublishedPreview = {
+    const shown: SharedCopyOfNextValues = {
       hold,
       gauge: gauge!,
       values: [],
@@ -125,17 +130,17 @@ export class ChannelValuePreview {
       bytes: 0,
       state: 'filling',
     }
-    this.#extend((this.#publishedPreview = shown))
+    this.#extend((this.#sharedCopyOfNextValues = shown))
     shown.publishedAt = core.platform.now() // the time for copying must not count as a pause
-    if (this.#publishedPreview === shown) gauge!.lend(hold.seats.address, core.platform.thread, 0)
+    if (this.#sharedCopyOfNextValues === shown) gauge!.lend(hold.seats.address, core.platform.thread, 0)
   }
-  #extend(shown: PublishedPreview): void {
+  #extend(shown: SharedCopyOfNextValues): void {
     shown.state = 'filling'
-    shown.state = this.#copyValuesIntoPreview(shown) ? 'whole' : 'partial'
-    if (this.#publishedPreview === shown && shown.state === 'partial') shown.hold.ring.seal()
+    shown.state = this.#copyNextValuesToSharedMemory(shown) ? 'whole' : 'partial'
+    if (this.#sharedCopyOfNextValues === shown && shown.state === 'partial') shown.hold.ring.seal()
   }
   /** Copies the channel's next values into shared memory. False if it stops at a value that does not fit there. */
-  #copyValuesIntoPreview(shown: PublishedPreview): boolean {
+  #copyNextValuesToSharedMemory(shown: SharedCopyOfNextValues): boolean {
     const { core, buffer, senders } = this.#home
     const { hold, values } = shown
     const { entries, rings } = core.channels
@@ -147,21 +152,21 @@ export class ChannelValuePreview {
         const isSelect = sender !== undefined && (sender.claimAt >= 0 || sender.local !== undefined)
         if (isSelect && values.length > 0) return true
         const isFull =
-          shown.bytes >= MAX_PREVIEW_BYTES ||
-          (values.length === INITIAL_PREVIEW_CELLS && buffer.count > MAX_VALUES_TO_MOVE)
+          shown.bytes >= MAX_SHARED_COPY_BYTES ||
+          (values.length === INITIAL_SHARED_COPY_SLOTS && buffer.count > MAX_VALUES_TO_MOVE)
         if (isFull || sender?.needsHold || isDetached(value)) return false
         sender?.local?.publish()
         scratch.encode(core, packable(value))
         const bytes = scratch.end - scratch.start
         shown.bytes += bytes
         // Encoding runs the user's codecs, which may have used the channel and so withdrawn this shared-memory copy.
-        if (this.#publishedPreview !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
+        if (this.#sharedCopyOfNextValues !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
           entries.undo()
           return false
         }
         values.push({ sender, pins: entries.take(), bytes })
         if (!isSelect) continue
-        hold.seats.setSelectClaim(sender!.claimAt, sender!.claimWord)
+        hold.seats.setWaitingSelectId(sender!.claimAt, sender!.claimWord)
         return true
       }
       return true
@@ -172,20 +177,20 @@ export class ChannelValuePreview {
     }
   }
 
-  #endPreview({ hold, gauge, values, publishedAt, bytes }: PublishedPreview): void {
+  #dropSharedCopyOfValues({ hold, gauge, values, publishedAt, bytes }: SharedCopyOfNextValues): void {
     const home = this.#home
-    this.#publishedPreview = undefined
-    const nextCount = home.buffer.count > MAX_VALUES_TO_MOVE ? INITIAL_PREVIEW_CELLS : values.length
-    this.#nextPreviewAt =
+    this.#sharedCopyOfNextValues = undefined
+    const nextCount = home.buffer.count > MAX_VALUES_TO_MOVE ? INITIAL_SHARED_COPY_SLOTS : values.length
+    this.#nextCopyToSharedMemoryAt =
       publishedAt +
       MIN_INTERVAL_MS +
-      nextCount / PREVIEW_COPY_RATE_PER_MS.values +
-      bytes / PREVIEW_COPY_RATE_PER_MS.bytes
+      nextCount / COPY_TO_SHARED_MEMORY_PER_MS.values +
+      bytes / COPY_TO_SHARED_MEMORY_PER_MS.bytes
     gauge.unlist()
     gauge.release()
     const taken = values.splice(0, values.length - hold.ring.abandon())
     home.core.channels.rings!.retire(hold)
-    if (taken.length > 0 && values.length === 0) this.#nextPreviewAt = 0
+    if (taken.length > 0 && values.length === 0) this.#nextCopyToSharedMemoryAt = 0
     if (taken[0]?.sender === undefined) home.removeFirst(taken.length)
     for (const { sender } of taken) {
       if (sender === undefined) home.ringControl?.onValueTaken()
@@ -193,20 +198,20 @@ export class ChannelValuePreview {
       home.senders.remove(sender)
       sender.accepted()
     }
-    this.#unpinSoon(values.flatMap(({ pins }) => pins))
+    this.#releaseChannelEndsSoon(values.flatMap(({ pins }) => pins))
     if (taken.length > 0) home.settle()
   }
   /** Releasing a channel end inside a value may free this very channel, so wait until its operation has ended. */
-  #unpinSoon(pins: readonly ChannelKey[]): void {
+  #releaseChannelEndsSoon(pins: readonly ChannelKey[]): void {
     for (const key of pins) void Promise.resolve().then(() => this.#home.core.channels.entries.unpin(key))
   }
 }
 
 /** Takes the next value that the owning thread has put into shared memory, or NOTHING. Throws if it is out of reach. */
-export function takePreviewedValue(chan: Chan): HeldValue {
+export function takeValueFromSharedCopy(chan: Chan): HeldValue {
   const { core, proxy } = chan
   const { claims, channels, platform } = core
-  const entry = previewRingNameOf(proxy!.key)
+  const entry = sharedCopyKeyAndCapacityOf(proxy!.key)
   const gauge = Gauge.find(platform.gauges, entry.key)
   // A pending receive of this thread must get the next value, so `tryReceive` must not overtake it.
   if (gauge === undefined || chan.countRemoteWaits(false) > 0) return NOTHING

@@ -17,7 +17,7 @@ import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { encoded } from './packed-value.ts'
 import { Carrier, retain } from './value.ts'
 import type { Wait, WaitQueue } from './waiter.ts'
-import { chooseBufferLocation, type HeapBufferReason, MAX_COPIED_FROM_RING_BUFFER } from './way-choice.ts'
+import { chooseBufferLocation, type ReasonToMoveBufferToHeap, MAX_VALUES_TO_MOVE_TO_HEAP } from './way-choice.ts'
 import { Port } from './ring/port.ts'
 import type { Requeued, RingHold, RingLocation, Rings } from './ring/rings.ts'
 import { RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
@@ -44,7 +44,7 @@ export class RingControl {
   /** How many values must leave the buffer before the rest fit into a ring. */
   #misfits = 0
   /** How many values must still be received before the channel's buffer is copied to shared memory again. */
-  #receivesBeforeNextRingBuffer: number
+  #receivesUntilSharedMemoryRetry: number
   #localValuesToSeal = FIRST_LOCAL_VALUES
   /** After a seal: the threads whose waiters have yet to queue at the home, and the function that ends the wait for them. */
   #awaited: { readonly threads: Set<number>; readonly cancelTimer: () => void } | undefined = undefined
@@ -54,7 +54,10 @@ export class RingControl {
 
   constructor(home: Home) {
     this.#home = home
-    this.#receivesBeforeNextRingBuffer = Math.min(home.copiedBacklogEnd - home.received, home.buffer.count)
+    this.#receivesUntilSharedMemoryRetry = Math.min(
+      home.endOfValuesCopiedToSharedMemory - home.received,
+      home.buffer.count,
+    )
   }
   get #rings(): Rings {
     return this.#home.core.channels.ensureRings()
@@ -82,12 +85,12 @@ export class RingControl {
   }
   onValueTaken(): void {
     if (this.#misfits > 0 && --this.#misfits === 0) this.retry()
-    if (this.#receivesBeforeNextRingBuffer > 0 && --this.#receivesBeforeNextRingBuffer === 0) this.retry()
+    if (this.#receivesUntilSharedMemoryRetry > 0 && --this.#receivesUntilSharedMemoryRetry === 0) this.retry()
   }
   /** Call this when the home moves away, or has no peers any more. */
   stop(): void {
     this.#home.ringControl = undefined
-    this.#home.copiedBacklogEnd = this.#home.received + this.#receivesBeforeNextRingBuffer
+    this.#home.endOfValuesCopiedToSharedMemory = this.#home.received + this.#receivesUntilSharedMemoryRetry
     this.#endWait()
     this.#closeIfPending()
     for (const timer of [this.#timer, this.#stayTimer]) if (timer !== undefined) this.#home.core.timers.clear(timer)
@@ -105,8 +108,8 @@ export class RingControl {
       'home',
       [
         this.#misfits > 0 && 'misfit',
-        this.#receivesBeforeNextRingBuffer > 0 &&
-          (home.isBacklogCopiedTwice || home.room!.gauge?.hasPollingPeer !== true) &&
+        this.#receivesUntilSharedMemoryRetry > 0 &&
+          (home.wasRecopiedToSharedMemory || home.room!.gauge?.hasPollingPeer !== true) &&
           'copiedBacklog',
         peers.all.some(({ thread }) => thread >= FIRST_REMOTE_THREAD) && 'otherNode',
         (hasEarlyFrames || peers.hasOwnFramesInTransit || home.state === 'closing') && 'inTransit',
@@ -156,8 +159,8 @@ export class RingControl {
     }
     scratch.clear()
     // Count this copy of the buffer to shared memory towards the limit on copying, even if it ends up unused.
-    this.#home.isBacklogCopiedTwice = this.#receivesBeforeNextRingBuffer > 0
-    this.#receivesBeforeNextRingBuffer = index - MAX_COPIED_FROM_RING_BUFFER
+    this.#home.wasRecopiedToSharedMemory = this.#receivesUntilSharedMemoryRetry > 0
+    this.#receivesUntilSharedMemoryRetry = index - MAX_VALUES_TO_MOVE_TO_HEAP
     if (index < buffer.count) this.#misfits = index + 1
     else if (state === 'closed') ring.close()
     return this.#misfits === 0
@@ -176,7 +179,7 @@ export class RingControl {
   }
   #watch(hold: RingHold): void {
     const { chan } = this.#home
-    if (chan.capacity > FIRST_CELLS) hold.shrink = () => chan.requestHeapBuffer('oversized')
+    if (chan.capacity > FIRST_CELLS) hold.shrink = () => chan.requestBufferMoveToHeap('oversized')
     this.#rings.sweepLater(hold)
   }
   #delayNext(): void {
@@ -218,8 +221,8 @@ export class RingControl {
     this.#watch(hold)
     // Nobody has taken the values back if a thread has ended during the move.
     const hasLostThread = hold.seats.threads.some(thread => core.peers.hasLost(thread))
-    if (hasLostThread) chan.requestHeapBuffer('threadEnded')
-    else if (!wasInUse || hold.ring.state === 'sealed') chan.requestHeapBuffer('sealed')
+    if (hasLostThread) chan.requestBufferMoveToHeap('threadEnded')
+    else if (!wasInUse || hold.ring.state === 'sealed') chan.requestBufferMoveToHeap('sealed')
   }
 
   // ── taking back ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -229,7 +232,7 @@ export class RingControl {
     if (valuesInARow < this.#localValuesToSeal || this.#home.room!.gauge!.hasPollingPeer) return
     this.#localValuesToSeal *= 2
     this.#isWanted = false
-    this.#home.chan.requestHeapBuffer('localUse')
+    this.#home.chan.requestBufferMoveToHeap('localUse')
   }
   /** Seals the ring, and moves its values and this thread's waiters to the home. */
   takeBack(port: Port): void {
@@ -240,7 +243,7 @@ export class RingControl {
     const scratch = this.#rings.remaining
     ring.empty(scratch, () => buffer.push(retain(scratch.borrow(core))))
     home.room!.takeBack(buffer.count)
-    this.#receivesBeforeNextRingBuffer = Math.min(this.#receivesBeforeNextRingBuffer - ring.received, buffer.count)
+    this.#receivesUntilSharedMemoryRetry = Math.min(this.#receivesUntilSharedMemoryRetry - ring.received, buffer.count)
     for (const waiter of receivers) home.receivers.add(waiter)
     for (const waiter of senders) home.senders.add(waiter)
     this.#dismissSeats(port.hold, receivers.length + senders.length > 0)
@@ -294,7 +297,7 @@ export class RingControl {
   /** Handles REQUEUED. */
   onRequeued(thread: number, ringId: number, requeued: Requeued): void {
     const { chan, peers } = this.#home
-    if (chan.port?.hold.seats.ringId === ringId) chan.requestHeapBuffer('sealed')
+    if (chan.port?.hold.seats.ringId === ringId) chan.requestBufferMoveToHeap('sealed')
     if (this.#awaited === undefined) return
     for (const [ticket, arrival] of requeued) {
       const waiter = peers!.waiters.get(thread, ticket)
@@ -335,7 +338,7 @@ function sortByArrival(queue: WaitQueue): void {
   for (const waiter of [...early.toSorted((a, b) => (a.arrival! - b.arrival!) | 0), ...late]) queue.add(waiter)
 }
 
-export function leaveRingBufferIfNeeded(chan: Chan, port: Port, reason: HeapBufferReason): void {
+export function moveBufferToHeapIfNeeded(chan: Chan, port: Port, reason: ReasonToMoveBufferToHeap): void {
   if (chooseBufferLocation('ring', [reason], port.ring.count) === 'home') leaveRing(chan, port)
 }
 /** Seals a channel's ring. The home takes its values back, and any other thread sends its waits to the home. */

@@ -13,15 +13,15 @@ import type { Chan } from './channel.ts'
 type HandoverCall = 'takeChannel' | 'findChannel' | 'channelSides' | 'channelSenders' | 'openAsks'
 
 /** The hooks by which a goroutine that was asked to end still receives the values of earlier pipeline stages. */
-export interface PipelineRules {
+export interface PipelineDrainHooks {
   /** Runs a select that must first drain earlier pipeline stages. Undefined for any other; the caller runs that. */
   select(cases: Cases, signal: AbortSignal): Promise<object> | undefined
   /** Called when a `for await` loop over a channel starts with an AbortSignal. */
-  onSignalledLoopStart(chan: Chan, reader: Cell | undefined, signal: AbortSignal): void
+  onForAwaitWithAbortSignal(chan: Chan, reader: Cell | undefined, signal: AbortSignal): void
   isPossiblePipelineChannel(chan: Chan, reader: Cell | undefined): boolean
-  isAbortedByEndRequest(signal: AbortSignal, reader: Cell | undefined): boolean
+  isAbortedToEndGoroutine(signal: AbortSignal, reader: Cell | undefined): boolean
   /** Notes that an aborted loop has given prefetched values back to the channel. */
-  onPrefetchReturned(chan: Chan, count: number): void
+  onPrefetchedValuesPutBack(chan: Chan, count: number): void
 }
 
 export interface ChannelThread extends ValueThread {
@@ -48,9 +48,9 @@ export interface ChannelThread extends ValueThread {
   readonly retirements: MessagingThread['retirements'] & { has(thread: number): boolean }
   readonly stalls: MessagingThread['stalls'] & { isBlocked(thread: number): boolean }
   readonly goroutines: {
-    readonly pipelines: PipelineRules
+    readonly pipelines: PipelineDrainHooks
     /** Called when a moving actor sends on or closes a channel, which may make its goroutines return unfinished. */
-    markReadersInterrupted(cell: Cell, chan: Chan): void
+    markChannelReadersUnfinished(cell: Cell, chan: Chan): void
   }
   readonly calls: MessagingThread['calls'] & {
     ask(thread: number, operation: HandoverCall | 'usedChannels' | 'drainChannels', args: unknown): Promise<unknown>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { chooseBufferLocation, type HeapBufferReason } from './way-choice.ts'
+import { chooseBufferLocation, type ReasonToMoveBufferToHeap } from './way-choice.ts'
 
-const TABLE: Record<HeapBufferReason, [fromRing: string, fromRingWithBacklog: string, fromHome: string]> = {
+const TABLE: Record<ReasonToMoveBufferToHeap, [fromRing: string, fromRingWithBacklog: string, fromHome: string]> = {
   sealed: ['home', 'home', 'ring'],
   order: ['home', 'home', 'ring'],
   threadEnded: ['home', 'home', 'ring'],
@@ -18,7 +18,7 @@ const TABLE: Record<HeapBufferReason, [fromRing: string, fromRingWithBacklog: st
   failure: ['home', 'home', 'home'],
 }
 
-test.each(Object.keys(TABLE) as HeapBufferReason[])(
+test.each(Object.keys(TABLE) as ReasonToMoveBufferToHeap[])(
   "the reason '%s' decides, with the backlog's size, whether a channel's buffer leaves its shared-memory ring",
   reason => {
     const fromRing = [1_024, 1_025].map(backlog => chooseBufferLocation('ring', [reason], backlog))

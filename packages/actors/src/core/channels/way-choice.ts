@@ -1,14 +1,14 @@
 // Decides whether a channel's buffer is in a ring or at its home. Other code only reports reasons for the home, through
-// `Chan.requestHeapBuffer`, and ring-control.ts carries the decision out.
+// `Chan.requestBufferMoveToHeap`, and ring-control.ts carries the decision out.
 
 /** A channel that buffers more values than this stays in shared memory unless it must leave, as leaving copies them. */
-export const MAX_COPIED_FROM_RING_BUFFER = 1_024
+export const MAX_VALUES_TO_MOVE_TO_HEAP = 1_024
 
 /**
  * The reasons to move a channel's buffer from shared memory to the heap. After an `event` it may move back at once; a
  * `state` keeps it on the heap while it lasts. An `optional` reason moves only a buffer with few values.
  */
-const HEAP_BUFFER_REASONS = {
+const REASONS_TO_MOVE_BUFFER_TO_HEAP = {
   /** A value does not fit into the channel's shared-memory ring, or another thread has sealed the ring. */
   sealed: 'event',
   /** A channel operation must take effect after others that went to the owning thread, or wait on other threads. */
@@ -38,22 +38,22 @@ const HEAP_BUFFER_REASONS = {
   /** The channel or its stream has failed, or its owning thread must find out whether it has. */
   failure: 'state',
 } as const
-export type HeapBufferReason = keyof typeof HEAP_BUFFER_REASONS
+export type ReasonToMoveBufferToHeap = keyof typeof REASONS_TO_MOVE_BUFFER_TO_HEAP
 type BufferLocation = 'ring' | 'home'
 
 /** Decides whether a channel's buffer belongs in shared memory or in its owner's heap. `false` reasons are ignored. */
 export function chooseBufferLocation(
   current: BufferLocation,
-  reasons: readonly (HeapBufferReason | false)[],
+  reasons: readonly (ReasonToMoveBufferToHeap | false)[],
   backlog: number,
 ): BufferLocation {
   for (const reason of reasons) {
     if (reason === false) continue
-    const kind = HEAP_BUFFER_REASONS[reason]
+    const kind = REASONS_TO_MOVE_BUFFER_TO_HEAP[reason]
     if (
       current === 'home'
         ? kind.endsWith('state')
-        : !kind.startsWith('optional') || backlog <= MAX_COPIED_FROM_RING_BUFFER
+        : !kind.startsWith('optional') || backlog <= MAX_VALUES_TO_MOVE_TO_HEAP
     )
       return 'home'
   }

@@ -41,14 +41,14 @@ export class ShutdownMessageDrain {
   hasReturned = false
   /** For each running turn: the time at which the shutdown first saw it running. */
   readonly #turnOpenSince = new Map<Turn, number>()
-  readonly #silentThreads = new Set<number>()
+  readonly #unresponsiveThreads = new Set<number>()
 
   constructor(core: ClosingThread) {
     this.#core = core
   }
 
   /** A token that changes with each frame or turn, to confirm that this thread stays idle. Undefined if it is busy. */
-  get idleActivitySnapshot(): string | undefined {
+  get activityCountersIfIdle(): string | undefined {
     const { directory, asks, inbound, closeStages } = this.#core
     if (closeStages.pendingHooks > 0 || [...asks].some(({ target }) => target.serial > 0)) return undefined
     let turns = 0
@@ -119,12 +119,12 @@ export class ShutdownMessageDrain {
     const { nodes, stalls, handoffs, platform } = this.#core
     const until = platform.now() + ms
     const answers = (thread: number): boolean =>
-      !this.#silentThreads.has(thread) && !stalls.isBlocked(thread) && nodes.infoOf(thread)?.state !== 'suspect'
+      !this.#unresponsiveThreads.has(thread) && !stalls.isBlocked(thread) && nodes.infoOf(thread)?.state !== 'suspect'
     const deliverTo = async (thread: number): Promise<void> => {
       const flushed = handoffs.senders.flushed(thread).then(() => true)
       while (answers(thread) && platform.now() < until)
         if (await withTimeout(this.#core, NODE_POLL_INTERVAL_MS, flushed)) return
-      this.#silentThreads.add(thread)
+      this.#unresponsiveThreads.add(thread)
     }
     await Promise.all(nodes.met.filter(answers).map(deliverTo))
   }

@@ -91,7 +91,7 @@ export type CloseRequest =
   | { readonly stage: 'resources'; readonly withinMs: number }
 
 /** A thread's reply to the shutdown stage `finish`, once all its actors have stopped. */
-export type FinishStageReply = { readonly hasResources: boolean; readonly hasDropped: boolean }
+export type ThreadShutdownReport = { readonly hasResources: boolean; readonly hasDropped: boolean }
 /** A thread's reply to the shutdown stage `dropped`: the messages and work that it has left undone. */
 export type UnfinishedWorkReport = [
   dropped: DroppedWorkCounts,
@@ -209,7 +209,7 @@ export class CloseStages {
   run(request: CloseRequest): unknown {
     switch (request.stage) {
       case 'idle':
-        return this.#idleSnapshotAfterFlush(request.threads)
+        return this.#pauseTimersAndFlushIfIdle(request.threads)
       case 'messages':
         this.areTimersPaused = false
         return this.accepted[request.step]()
@@ -254,8 +254,8 @@ export class CloseStages {
     }
   }
 
-  async #idleSnapshotAfterFlush(threads: readonly number[]): Promise<string | undefined> {
-    const mark = this.accepted.idleActivitySnapshot
+  async #pauseTimersAndFlushIfIdle(threads: readonly number[]): Promise<string | undefined> {
+    const mark = this.accepted.activityCountersIfIdle
     this.areTimersPaused = mark !== undefined
     if (mark !== undefined) await this.#flush(threads)
     return mark
@@ -412,7 +412,7 @@ export class CloseStages {
     await Promise.all(others.map(thread => handoffs.senders.flushed(thread)))
   }
 
-  async #finish(graceMs: number): Promise<FinishStageReply> {
+  async #finish(graceMs: number): Promise<ThreadShutdownReport> {
     this.beginLastStage()
     await stopAll(this.#core, graceMs)
     return { hasResources: !resourcesOf(this.#core).isEmpty, hasDropped: !this.dropped.isEmpty }

@@ -13,7 +13,7 @@ import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
 import type {
   CloseRequest,
-  FinishStageReply,
+  ThreadShutdownReport,
   JobDeadlines,
   UnfinishedWorkReport,
   MessageDrainStep,
@@ -77,9 +77,9 @@ const MAX_SETTLED_HOPS = 8
 const MAX_ROUTER_HOPS = 4
 /** A shutdown stops waiting for forwarded messages after this many rounds in which their number has not fallen. */
 const MAX_ROUNDS_WITHOUT_PROGRESS = 4
-const MAX_SETTLE_PAUSE_MS = 8
+const MAX_IDLE_POLL_INTERVAL_MS = 8
 /** How long `system.close()` waits for a service goroutine that has never read `ctx.signal`. */
-const SERVICE_WITHOUT_SIGNAL_WAIT_MS = 1_000
+const SERVICE_IGNORING_SIGNAL_WAIT_MS = 1_000
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
@@ -152,7 +152,7 @@ export class Close {
   /** True if the shutdown has found no message, turn, goroutine or hook on any thread. */
   wasIdle = false
   /** The reply of each thread that has finished the last stage of the shutdown. */
-  readonly #finishReplyByThread = new Map<number, FinishStageReply>()
+  readonly #shutdownReportByThread = new Map<number, ThreadShutdownReport>()
 
   constructor(core: ClosingThread, ending: Ending) {
     this.#core = core
@@ -175,8 +175,8 @@ export class Close {
   async finishWork(other?: Promise<unknown>, movedUntil = Infinity): Promise<void> {
     if (this.#ending.messages !== 'handle') return
     const { platform } = this.#core
-    const { messagesMs, lastStallMs = Infinity, blockedMs } = this.#times
-    const until = platform.now() + messagesMs
+    const { handleQueuedMessagesMs, lastStallMs = Infinity, blockedMs } = this.#times
+    const until = platform.now() + handleQueuedMessagesMs
     const isLate = (): boolean => platform.now() >= until || this.#stalledMs >= lastStallMs
     // End the service goroutines first: a handler's send then restarts one, and it reads its channel to the end.
     if (this.#ending.finishesJobs)
@@ -184,7 +184,7 @@ export class Close {
     if (this.#isThreadIdle && (this.wasIdle = await this.#confirmAllThreadsIdle())) return
     const hasStalled = await this.#drainMessagesSentBeforeClose({ isLate, blockedMs })
     const servicesWithoutSignalUntil =
-      platform.now() + (this.#ending.isDirectCloseCall ? SERVICE_WITHOUT_SIGNAL_WAIT_MS : Infinity)
+      platform.now() + (this.#ending.isDirectCloseCall ? SERVICE_IGNORING_SIGNAL_WAIT_MS : Infinity)
     const jobs = { until: platform.now() + this.#times.jobsMs, movedUntil, servicesWithoutSignalUntil }
     // A running tell gets as long to finish as a job goroutine, less the time reserved for follow-up messages.
     const tells = { isLate: () => platform.now() >= jobs.until - FOLLOW_UP_MESSAGES_WAIT_MS, blockedMs }
@@ -208,7 +208,7 @@ export class Close {
   /** True if this thread is idle. In a cluster it never is, as other nodes may send more messages. */
   get #isThreadIdle(): boolean {
     const { platform, closeStages } = this.#core
-    return platform.node === undefined && !this.hasHooks && closeStages.accepted.idleActivitySnapshot !== undefined
+    return platform.node === undefined && !this.hasHooks && closeStages.accepted.activityCountersIfIdle !== undefined
   }
   /**
    * Looks at all threads twice, with a flush in between. If all were idle and nothing has reached any of them, then
@@ -243,7 +243,7 @@ export class Close {
       const turns = await this.#runDrainStepOnAllThreads(this.#ending.isIdleExit ? 'settleForExit' : 'settle', limits)
       if (turns === before) return
       before = turns
-      if (steps > 1) await this.#core.sleep(Math.min(steps / 4, MAX_SETTLE_PAUSE_MS))
+      if (steps > 1) await this.#core.sleep(Math.min(steps / 4, MAX_IDLE_POLL_INTERVAL_MS))
     }
   }
   /** Runs one step of draining the mailboxes on all threads. Resolves with the sum of their results. */
@@ -280,7 +280,7 @@ export class Close {
   async reportDroppedMessages(): Promise<number> {
     if (this.#ending.messages === 'drop') return 0
     const threads = this.#responsive.filter(
-      thread => !this.wasIdle || this.#finishReplyByThread.get(thread)?.hasDropped !== false,
+      thread => !this.wasIdle || this.#shutdownReportByThread.get(thread)?.hasDropped !== false,
     )
     const givesUp: GivesUp = (waitedMs, waiting) =>
       this.#areSilent(waiting, Math.min(CUT_OFF_TIMEOUT_MS, this.#times.totalMs)) || waitedMs >= CUT_OFF_TIMEOUT_MS
@@ -396,13 +396,13 @@ export class Close {
   /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
   async finish(): Promise<void> {
     for (let threads = this.threads; threads.length > 0; this.threads.push(...threads)) {
-      for (const [thread, finished] of await this.#runFinishStageOn(threads))
-        this.#finishReplyByThread.set(thread, finished)
+      for (const [thread, finished] of await this.#finishShutdownOnThreads(threads))
+        this.#shutdownReportByThread.set(thread, finished)
       // A spawn or a move during the close may have started a thread on demand.
       threads = this.#ending.threads().filter(thread => !this.threads.includes(thread))
     }
   }
-  #runFinishStageOn(threads: readonly number[]): Promise<Map<number, FinishStageReply>> {
+  #finishShutdownOnThreads(threads: readonly number[]): Promise<Map<number, ThreadShutdownReport>> {
     const graceMs = this.#times.turnsMs.close
     // Idle threads send nothing when they stop, so the others may begin before this one.
     return this.#ask(
@@ -442,7 +442,7 @@ export class Close {
   async closeResources(): Promise<void> {
     this.#ending.onActorsStopped?.()
     const withinMs = this.#times.resourcesMs
-    const threads = this.#responsive.filter(thread => this.#finishReplyByThread.get(thread)?.hasResources !== false)
+    const threads = this.#responsive.filter(thread => this.#shutdownReportByThread.get(thread)?.hasResources !== false)
     await Promise.all([
       this.#ask(threads, { stage: 'resources', withinMs }, waitedMs => waitedMs >= withinMs + REPLY_MARGIN_MS),
       this.#core.offloads.closeResources(withinMs),

@@ -33,12 +33,12 @@ export interface StageTimes {
     readonly closeLimitMs: number
   }
   /** The time for handling the messages from before the shutdown. Infinity unless the deadline is firm. */
-  readonly messagesMs: number
+  readonly handleQueuedMessagesMs: number
   /**
    * How long a close waits for a thread that does not answer, and for a node to confirm that it has sent its messages.
    */
   readonly blockedMs: number
-  readonly transitMs: number
+  readonly messagesInTransitWaitMs: number
   /** How long a drain waits for work that a cut can abort, and for promises and turns, which it cannot. */
   readonly workMs: number
   readonly promisesMs: number
@@ -108,9 +108,9 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
       leaveLimitMs: (shutdownMs + leftMs) / 2,
       closeLimitMs: leftMs * (15 / 16),
     },
-    messagesMs: totalMs * 0.8,
+    handleQueuedMessagesMs: totalMs * 0.8,
     blockedMs: Math.min(ANSWER_TIMEOUT_MS, totalMs / 2),
-    transitMs: Math.min(MAX_IN_TRANSIT_WAIT_MS, totalMs / 4),
+    messagesInTransitWaitMs: Math.min(MAX_IN_TRANSIT_WAIT_MS, totalMs / 4),
     workMs: workLimitOf(leftMs),
     promisesMs: leftMs === Infinity ? workLimitOf(leftMs) : leftMs * 0.9,
     jobsMs: Math.max(workLimitOf(leftMs), isFirm ? MIN_JOBS_MS : CLOSE_GRACE_MS),

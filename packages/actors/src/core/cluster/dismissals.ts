@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - Only main threads take part, as only they have gateways.
-// - A node that is cut off gets a dismissal when it is back. One that joins gets those of the last DISMISSAL_RETENTION_MS.
+// - A node that is cut off gets a dismissal on its return. A new one gets those of the last REAUTH_REQUEST_RETENTION_MS.
 // - One exchange with a node runs at a time. The dismissals that come meanwhile share the next one.
 // - If a node's callers cannot be sent or tested, all of those kinds are dismissed. Valid sessions survive that.
 import type { Identity } from '../actors/caller.ts'
@@ -14,23 +14,23 @@ import type { ClusterThread } from './thread.ts'
 
 export type CallerPredicate = (who: Identity) => boolean
 /** An authenticated HTTP caller, with a string key that is equal for equal identities. */
-export type ListedCaller = [key: string, who: Identity]
+export type HttpCallerWithKey = [key: string, who: Identity]
 
-export interface DismissingGateway {
+export interface ReauthenticatingGateway {
   /** Lists the HTTP callers of these kinds with an open request or feed. Any it may miss must authenticate again. */
-  listCallers(kinds: readonly string[]): Promise<ListedCaller[]>
+  listCallers(kinds: readonly string[]): Promise<HttpCallerWithKey[]>
   /** Makes the callers at this gateway for which `test` returns true authenticate again. */
   disconnectMatchingLocalCallers(test: (who: Identity, key: () => string) => boolean): void
 }
 
 /** Lets a gateway make HTTP callers authenticate again on all nodes. For one process: core/thread/standalone.ts. */
-export interface ClusterDismissals {
-  readonly gateways: Set<DismissingGateway>
+export interface ClusterReauthentication {
+  readonly gateways: Set<ReauthenticatingGateway>
   /** Makes matching callers authenticate again on all nodes. Resolves with the nodes that did not confirm in time. */
   dismiss(kind: string, test: CallerPredicate): Promise<string[]>
 }
 
-interface CallerDismissal {
+interface ReauthenticationRequest {
   readonly kind: string
   readonly test: CallerPredicate
   readonly at: number
@@ -40,18 +40,18 @@ interface CallerDismissal {
 }
 
 /** How long `api.dismiss` waits for the other nodes to confirm that they have dismissed their callers. */
-const DISMISS_CONFIRM_TIMEOUT_MS = 5_000
+const REAUTH_CONFIRM_TIMEOUT_MS = 5_000
 /** How long a dismissal is kept for new nodes, which may serve callers before this one learns that they have joined. */
-const DISMISSAL_RETENTION_MS = 30_000
+const REAUTH_REQUEST_RETENTION_MS = 30_000
 
-const supportsDismissals = ({ release }: NodeInfo): boolean => supports(release, 'dismissals')
+const supportsForcedReauthentication = ({ release }: NodeInfo): boolean => supports(release, 'dismissals')
 
-export class DismissalExchange implements ClusterDismissals {
-  readonly gateways = new Set<DismissingGateway>()
+export class ReauthenticationBroadcaster implements ClusterReauthentication {
+  readonly gateways = new Set<ReauthenticatingGateway>()
   readonly #core: ClusterThread
-  readonly #recentDismissals = new Set<CallerDismissal>()
+  readonly #recentReauthenticationRequests = new Set<ReauthenticationRequest>()
   /** The ids of the nodes that are being told right now which of their HTTP callers must authenticate again. */
-  readonly #nodesBeingSynced = new Set<string>()
+  readonly #nodesBeingToldToReauthenticate = new Set<string>()
 
   constructor(core: ClusterThread) {
     this.#core = core
@@ -67,8 +67,8 @@ export class DismissalExchange implements ClusterDismissals {
         cancel()
         done(core.nodes.others.filter(({ id }) => outcomes.get(id) !== true).map(({ id }) => nameOf(id)))
       }
-      const cancel = core.later(DISMISS_CONFIRM_TIMEOUT_MS, resolve)
-      this.#recentDismissals.add({ kind, test, at: core.platform.now(), outcomes, resolve })
+      const cancel = core.later(REAUTH_CONFIRM_TIMEOUT_MS, resolve)
+      this.#recentReauthenticationRequests.add({ kind, test, at: core.platform.now(), outcomes, resolve })
       // A node's protocol release is unknown until a connection to it exists, and sending any message opens one.
       for (const { id, release } of core.nodes.others)
         if (release === 0) core.calls.send(core.threadIds.number(`${id}/0`), 'goneBefore', [[], [], []])
@@ -77,39 +77,39 @@ export class DismissalExchange implements ClusterDismissals {
   }
   /** Sends the recent dismissals to the nodes that lack them. Call it when the cluster's members have changed. */
   update(): void {
-    if (this.#recentDismissals.size === 0) return
-    const nodes = this.#core.nodes.others.filter(node => node.release === 0 || supportsDismissals(node))
-    const oldest = this.#core.platform.now() - DISMISSAL_RETENTION_MS
-    for (const dismissal of this.#recentDismissals) {
+    if (this.#recentReauthenticationRequests.size === 0) return
+    const nodes = this.#core.nodes.others.filter(node => node.release === 0 || supportsForcedReauthentication(node))
+    const oldest = this.#core.platform.now() - REAUTH_REQUEST_RETENTION_MS
+    for (const dismissal of this.#recentReauthenticationRequests) {
       const open = nodes.filter(({ id }) => !dismissal.outcomes.has(id))
       if (open.length === 0) dismissal.resolve()
-      if (open.length === 0 && dismissal.at < oldest) this.#recentDismissals.delete(dismissal)
+      if (open.length === 0 && dismissal.at < oldest) this.#recentReauthenticationRequests.delete(dismissal)
     }
-    for (const { id } of nodes.filter(supportsDismissals))
-      if (!this.#nodesBeingSynced.has(id)) void this.#syncDismissalsWith(id)
+    for (const { id } of nodes.filter(supportsForcedReauthentication))
+      if (!this.#nodesBeingToldToReauthenticate.has(id)) void this.#reauthenticateCallersOnNode(id)
   }
-  async #syncDismissalsWith(id: string): Promise<void> {
-    const due = [...this.#recentDismissals].filter(({ outcomes }) => !outcomes.has(id))
+  async #reauthenticateCallersOnNode(id: string): Promise<void> {
+    const due = [...this.#recentReauthenticationRequests].filter(({ outcomes }) => !outcomes.has(id))
     if (due.length === 0) return
     const { calls, threadIds } = this.#core
     const kinds = [...new Set(due.map(({ kind }) => kind))]
-    this.#nodesBeingSynced.add(id)
+    this.#nodesBeingToldToReauthenticate.add(id)
     const keys = await calls
       .ask(threadIds.number(`${id}/0`), 'listCallers', [kinds])
-      .then(listed => (listed as ListedCaller[]).filter(([, who]) => due.some(({ test }) => test(who))))
+      .then(listed => (listed as HttpCallerWithKey[]).filter(([, who]) => due.some(({ test }) => test(who))))
       .then(named => named.map(([key]) => key))
       .catch(() => undefined)
     const [{ status }] = await Promise.allSettled([
       calls.ask(threadIds.number(`${id}/0`), 'dismissCallers', [kinds, keys]),
     ])
     for (const { outcomes } of due) outcomes.set(id, status === 'fulfilled')
-    this.#nodesBeingSynced.delete(id)
+    this.#nodesBeingToldToReauthenticate.delete(id)
     this.update()
   }
 
   // ── requests from other nodes ──────────────────────────────────────────────────────────────────────────────────
 
-  async listCallers(kinds: readonly string[]): Promise<ListedCaller[]> {
+  async listCallers(kinds: readonly string[]): Promise<HttpCallerWithKey[]> {
     return (await Promise.all(Array.from(this.gateways, gateway => gateway.listCallers(kinds)))).flat()
   }
   /** Makes the callers with these `keys` authenticate again, or without `keys` all callers of these identity kinds. */

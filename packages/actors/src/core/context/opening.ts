@@ -17,10 +17,10 @@ export function isHosted(what: unknown): what is HostedValue {
 }
 
 /** How `lookup` finds the actors of a `hostedAs` host, which have no entry of their own in the name registry. */
-export interface HostFinder {
+export interface HostedActorFinder {
   find(by: never, hosted: never, name: string): Promise<unknown>
   /** Resolves with true if the host runs the behavior of this name as the group `name`. It may miss one in a failover. */
   runs(by: never, behavior: string, name: string): Promise<boolean>
 }
 /** The functions that look up hosted actors, by the name of their host, such as `replicated`. */
-export const hostFinders: Map<string, HostFinder> = new Map()
+export const hostedActorFinders: Map<string, HostedActorFinder> = new Map()

@@ -33,7 +33,7 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
 
   const deliver = (value: unknown): void => {
     const results = [...args, value]
-    if (record.isRedirectedToKey === true) cell.extra!.as!.bound(undefined).tellUnknown(then, results)
+    if (record.isResultForSuccessorActor === true) cell.extra!.as!.bound(undefined).tellUnknown(then, results)
     else if (isAway()) core.calls.piped(address, incarnation, number, results)
     else {
       const copies = results.map(arg => core.copyFor(arg, cell))

@@ -17,7 +17,7 @@ import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
 import { FLAT, PACKED } from '../frames/frame.ts'
-import { type BorrowedEncoding, type Pins, SHARES } from '../platform.ts'
+import { type BytesInScratchBuffer, type Pins, SHARES } from '../platform.ts'
 import type { LiveRoute } from '../moving/live-route.ts'
 import type { FailoverThread } from './thread.ts'
 import { free, release } from '../buffers.ts'
@@ -133,7 +133,7 @@ export class RecordWriter {
     const isObject = typeof state === 'object' && state !== null && loaded!.behavior.snapshot === undefined
     const flatEnd = isObject ? core.platform.codec.writeFlat(state, this.bytes, HEAD_BYTES) : -1
     const isFlat = flatEnd >= 0 && hasOnlyDataFields(state as object)
-    const end = isFlat ? flatEnd : this.#copy(HEAD_BYTES, packState(cell, refuse, encodeStateBorrowed))
+    const end = isFlat ? flatEnd : this.#copy(HEAD_BYTES, packState(cell, refuse, encodeStateIntoScratchBuffer))
     this.#repack(cell, packing)
     this.#writeHeader(epochOf(cell), extra!.endedIncarnations, isFlat ? FLAT : PACKED, end - HEAD_BYTES)
     const { runtimeState } = packing
@@ -179,7 +179,7 @@ export class RecordWriter {
   #writeValue(at: number, value: unknown, shares = false): number {
     return this.#copy(at, this.#core.platform.codec.borrow(value, shares))
   }
-  #copy(at: number, { bytes, start, end }: BorrowedEncoding): number {
+  #copy(at: number, { bytes, start, end }: BytesInScratchBuffer): number {
     const length = end - start
     if (bytes[start] === SHARES) this.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
     this.#reserve(at + length)
@@ -201,7 +201,7 @@ export class RecordWriter {
   }
 }
 
-const encodeStateBorrowed = (plain: unknown, { core }: Cell): BorrowedEncoding =>
+const encodeStateIntoScratchBuffer = (plain: unknown, { core }: Cell): BytesInScratchBuffer =>
   core.platform.codec.borrow(plain, true)
 
 /** The actor's epoch, which grows with each move. */

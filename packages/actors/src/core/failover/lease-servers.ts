@@ -20,7 +20,7 @@ interface Server {
 }
 
 /** How long a server is remembered after its leases have ended, so that a late report does not revive it. */
-const ENDED_SERVER_RETENTION_MS = 60_000
+const ENDED_LOCK_SERVER_RETENTION_MS = 60_000
 
 export class LeaseServers {
   readonly #core: FailoverThread
@@ -28,7 +28,7 @@ export class LeaseServers {
   readonly #servers = new Map<string, Server>()
   #lastNodeEndAt = -Infinity
   /** When a node was last lost whose lock servers do not report their leases. */
-  #lastUnreportedLossAt = -Infinity
+  #nodeWithUnknownLeasesLostAt = -Infinity
 
   constructor(core: FailoverThread) {
     this.#core = core
@@ -50,7 +50,7 @@ export class LeaseServers {
     // Forget ended lock servers whose leases ran out long ago, oldest first. Running ones may stay for ever.
     for (const [id, known] of this.#servers) {
       if (!known.hasEnded) continue
-      if (now < known.reportedAt + known.ms + ENDED_SERVER_RETENTION_MS) break
+      if (now < known.reportedAt + known.ms + ENDED_LOCK_SERVER_RETENTION_MS) break
       this.#servers.delete(id)
     }
     if (this.#servers.get(server)?.hasEnded !== true) this.#servers.set(server, { name, ms, hasEnded, reportedAt: now })
@@ -63,7 +63,7 @@ export class LeaseServers {
   nodeEnded({ release, state, hosts }: NodeInfo): void {
     this.#lastNodeEndAt = this.#core.platform.now()
     if (release > 0 && !supports(release, 'leaseReports') && state !== 'leaving' && hosts !== false)
-      this.#lastUnreportedLossAt = this.#lastNodeEndAt
+      this.#nodeWithUnknownLeasesLostAt = this.#lastNodeEndAt
   }
 
   /**
@@ -71,7 +71,7 @@ export class LeaseServers {
    * ms their leases can still run. `longest` is the lease assumed for a lost server that never reported.
    */
   succeed(name: string, successor: string, longest: number): number {
-    let ms = Math.max(0, this.#lastUnreportedLossAt + longest - this.#core.platform.now())
+    let ms = Math.max(0, this.#nodeWithUnknownLeasesLostAt + longest - this.#core.platform.now())
     for (const [id, server] of this.#servers) {
       if (server.name !== name || id === successor) continue
       const remainingMs = this.#remainingMs(server)

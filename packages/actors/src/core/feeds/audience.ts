@@ -54,7 +54,7 @@ interface Member {
   /** Feed updates held back until the moved subscriber has received the earlier events from its old thread. */
   held?: FeedUpdateWire[] | undefined
   /** True once this thread has received a feed update for the subscriber. */
-  hasUpdate?: boolean
+  hasReceivedFeedUpdate?: boolean
 }
 const isActive = ({ cell: { status, extra }, token, subscription }: Member): boolean =>
   status !== 'moved' && status !== 'stopped' && extra?.subscriptions?.get(token) === subscription
@@ -87,7 +87,10 @@ export class Audience {
    * Asks the publisher at which event a new subscriber starts, unless this thread's shared subscription knows already.
    * The request subscribes nobody, and one serves all waiting subscribers.
    */
-  confirmSharedSubscription(cell: Cell, subscription: SubscriptionWire): Promise<SubscriptionConfirmation> | undefined {
+  askPublisherForStartPosition(
+    cell: Cell,
+    subscription: SubscriptionWire,
+  ): Promise<SubscriptionConfirmation> | undefined {
     if (this.#shared?.history !== undefined) return undefined
     return (this.#pendingConfirmation ??= requestSubscriptionConfirmation(cell, subscription, [
       new ActorRef(cell.address, cell),
@@ -149,11 +152,11 @@ export class Audience {
     const history = this.#shared?.history
     if (history === undefined || (subscription.at ||= history.id) === history.id) return
     if (!isActive(member) && (events === undefined || !this.#hasRecentlyMovedAway(member))) return
-    if (member.hasUpdate !== true && hasGap(history, subscription.at)) {
+    if (member.hasReceivedFeedUpdate !== true && hasGap(history, subscription.at)) {
       member.held = []
       this.#awaitMissingEvents(member, history.last - history.kept.length)
     }
-    member.hasUpdate = true
+    member.hasReceivedFeedUpdate = true
     const update = { at: history.id, events: events ?? eventsSince(history, subscription.at) }
     // An event counts as a use of a key, although its shard does not see this one.
     if (cell.extra!.as !== undefined) cell.extra!.hasCalledItself = true

@@ -22,7 +22,7 @@ import { Feed, type FollowRequestWire } from './feed.ts'
 /**
  * The share of `askDeadline` for which a turn waits for a publisher to confirm. The rest is for the turn's own reply.
  */
-const SUBSCRIBE_SHARE_OF_ASK_DEADLINE = 0.5
+const DEADLINE_FRACTION_FOR_SUBSCRIBING = 0.5
 /** The actor statuses in which a subscription can be confirmed on arrival. In others, it waits in the mailbox. */
 const STATUSES_SAFE_TO_SUBSCRIBE: readonly Status[] = ['placed', 'starting', 'running', 'waiting']
 
@@ -44,7 +44,7 @@ export function requestSubscriptionConfirmation(
   [follower, token, request]: FollowArguments,
 ): Promise<SubscriptionConfirmation> {
   const { core, address } = cell
-  const deadline = core.limits.askDeadline * SUBSCRIBE_SHARE_OF_ASK_DEADLINE
+  const deadline = core.limits.askDeadline * DEADLINE_FRACTION_FOR_SUBSCRIBING
   // The ask is made on no actor's behalf, so that no commit holds it back, and the turn's deadline does not apply.
   const asked = to.bound(undefined, { deadline }).askUnknown(FOLLOW, [follower, token, { ...request, isUrgent: true }])
   return asked.then(
@@ -60,16 +60,16 @@ export function requestSubscriptionConfirmation(
 }
 
 /** For each subscriber: the time until which its turns do not wait for publishers to confirm subscriptions. */
-const confirmationWaitsSuspendedUntil = new WeakMap<Cell, number>()
+const skipWaitingForPublishersUntil = new WeakMap<Cell, number>()
 
 /** Stops an actor from awaiting subscription confirmations after a timeout, or its queued asks would expire too. */
-export function suspendConfirmationWaits(cell: Cell): void {
-  confirmationWaitsSuspendedUntil.set(cell, cell.core.platform.now() + cell.core.limits.askDeadline)
+export function skipWaitingForPublishers(cell: Cell): void {
+  skipWaitingForPublishersUntil.set(cell, cell.core.platform.now() + cell.core.limits.askDeadline)
 }
 
 /** Keeps a turn open until its subscription is `confirmed`, unless a recent confirmation has timed out. */
 export function holdTurnUntilSubscribed(cell: Cell, turn: Turn, confirmed: Promise<unknown>): void {
-  if (cell.core.platform.now() < (confirmationWaitsSuspendedUntil.get(cell) ?? -Infinity)) return
+  if (cell.core.platform.now() < (skipWaitingForPublishersUntil.get(cell) ?? -Infinity)) return
   const all = Promise.all([turn.subscribing, confirmed]).then(() => {
     if (turn.subscribing === all) turn.subscribing = undefined
   })

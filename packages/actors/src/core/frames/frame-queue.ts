@@ -2,12 +2,12 @@
 //
 // Invariant: `front` is empty only if the whole queue is.
 import type { MessageBudget } from '../message-budget.ts'
-import { PackedQueue, type PackedRecord } from '../packed-queue.ts'
+import { OffHeapQueue, type OffHeapQueueRecord } from '../packed-queue.ts'
 import { SHARES } from '../platform.ts'
 import { bodyAt } from './body.ts'
 import { type HeldFrame, wordsOf } from './frame.ts'
 
-const MAX_UNPACKED_FRAMES = 256
+const MAX_FRAMES_KEPT_AS_OBJECTS = 256
 /** The heap overhead of a frame that is kept as an object of its own. */
 const FRAME_HEAP_BYTES = 200
 
@@ -16,7 +16,7 @@ export class FrameQueue {
   /** The total length of the frames. */
   bytes = 0
   readonly #budget: MessageBudget | undefined
-  #packedFrames: PackedQueue<HeldFrame> | undefined = undefined
+  #overflowFramesInBuffers: OffHeapQueue<HeldFrame> | undefined = undefined
 
   /** Creates a queue whose frames count against the memory `budget`, if given. Then empty it before dropping it. */
   constructor(budget?: MessageBudget, front: HeldFrame[] = []) {
@@ -25,20 +25,20 @@ export class FrameQueue {
   }
 
   get count(): number {
-    return this.front.length + (this.#packedFrames?.count ?? 0)
+    return this.front.length + (this.#overflowFramesInBuffers?.count ?? 0)
   }
   push(frame: HeldFrame): void {
     this.bytes += frame.length
-    if (this.front.length < MAX_UNPACKED_FRAMES) return this.#pushUnpacked(frame)
-    this.#packedFrames ??= new PackedQueue(this.#budget)
+    if (this.front.length < MAX_FRAMES_KEPT_AS_OBJECTS) return this.#pushFrameAsObject(frame)
+    this.#overflowFramesInBuffers ??= new OffHeapQueue(this.#budget)
     // A frame that refers to `shared` buffers is queued as an object, as a copy of its bytes would not keep them alive.
-    if (frame[bodyAt(wordsOf(frame)).body] === SHARES) this.#packedFrames.push(undefined, frame)
-    else this.#packedFrames.push({ bytes: frame, start: 0, end: frame.length }, undefined)
+    if (frame[bodyAt(wordsOf(frame)).body] === SHARES) this.#overflowFramesInBuffers.push(undefined, frame)
+    else this.#overflowFramesInBuffers.push({ bytes: frame, start: 0, end: frame.length }, undefined)
   }
-  #pushUnpacked(frame: HeldFrame): void {
+  #pushFrameAsObject(frame: HeldFrame): void {
     this.front.push(frame)
     this.#budget?.addHeapBytes(FRAME_HEAP_BYTES)
-    this.#budget?.addPackedBytes(frame.length)
+    this.#budget?.addOffHeapBytes(frame.length)
   }
 
   /** Removes and returns up to `count` of the oldest frames, but only from the unpacked ones in `front`. */
@@ -47,9 +47,9 @@ export class FrameQueue {
     const length = frames.reduce((sum, frame) => sum + frame.length, 0)
     this.bytes -= length
     this.#budget?.addHeapBytes(-FRAME_HEAP_BYTES * frames.length)
-    this.#budget?.addPackedBytes(-length)
-    while (this.#packedFrames?.count && this.front.length < MAX_UNPACKED_FRAMES)
-      this.#pushUnpacked(frameOf(this.#packedFrames.shift()))
+    this.#budget?.addOffHeapBytes(-length)
+    while (this.#overflowFramesInBuffers?.count && this.front.length < MAX_FRAMES_KEPT_AS_OBJECTS)
+      this.#pushFrameAsObject(frameOf(this.#overflowFramesInBuffers.shift()))
     return frames
   }
   /** Removes and yields the oldest `count` frames, or else all, including those that are added meanwhile. */
@@ -62,9 +62,9 @@ export class FrameQueue {
   }
   *values(): Generator<HeldFrame> {
     yield* this.front
-    for (const record of this.#packedFrames ?? []) yield frameOf(record)
+    for (const record of this.#overflowFramesInBuffers ?? []) yield frameOf(record)
   }
 }
 
-const frameOf = ({ bytes, start, end, object }: PackedRecord<HeldFrame>): HeldFrame =>
+const frameOf = ({ bytes, start, end, object }: OffHeapQueueRecord<HeldFrame>): HeldFrame =>
   object ?? bytes.subarray(start, end)

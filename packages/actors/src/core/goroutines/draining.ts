@@ -49,7 +49,7 @@ const drainings = new WeakMap<Address, Draining>()
 
 /** How many prefetched values aborted loops may have returned to a channel, beyond its capacity. */
 const returned = new WeakMap<Chan, number>()
-export const onPrefetchReturned = (chan: Chan, count: number): void =>
+export const onPrefetchedValuesPutBack = (chan: Chan, count: number): void =>
   void returned.set(chan, (returned.get(chan) ?? 0) + count)
 /** Returns that count and forgets it, as it goes to the thread that has made the channel. */
 export function takeReturned(chan: Chan): number {
@@ -108,7 +108,7 @@ export function noteSignalledSelect(cases: Cases, signal: AbortSignal): ChannelC
 }
 
 export const isAbortedByRequest = (signal: AbortSignal): boolean => signal.aborted && isCausedBy(signal.reason, WorkCut)
-export const isAbortedByEndRequest = (signal: AbortSignal, owner: Cell | undefined): boolean =>
+export const isAbortedToEndGoroutine = (signal: AbortSignal, owner: Cell | undefined): boolean =>
   owner?.extra?.run?.isAskedToEnd === true && isAbortedByRequest(signal)
 
 /** Resolves like `select` with the next value of the earlier stages, or with undefined once they have none left. */
@@ -221,8 +221,8 @@ const isStageFinishingJob = (stage: Address): boolean =>
 /** True if another goroutine may still send. Each has the whole channel, so one that drains it counts as no sender. */
 function isFed(chan: Chan, since: number, seen: Set<Address>): boolean {
   if (chan.stream?.isProduced === true) return !chan.closed
-  const { creator, hasOtherSender } = chan
-  if (creator && !seen.has(creator) && (isInShield(creator) || (hasOtherSender && isStageFinishingJob(creator))))
+  const { creator, hasUntrackedSender } = chan
+  if (creator && !seen.has(creator) && (isInShield(creator) || (hasUntrackedSender && isStageFinishingJob(creator))))
     return true
   return [...(chan.feeders ?? [])].some(feeder => {
     if (seen.has(feeder) || drainings.get(feeder)?.lastTries.has(chan)) return false

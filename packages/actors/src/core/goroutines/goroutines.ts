@@ -4,7 +4,7 @@ import type { Cell } from '../turns/cell.ts'
 import { pipelines } from './pipelines.ts'
 import { RemoteStages } from './remote-stages.ts'
 import { GoroutinePlacer } from './spread.ts'
-import { markReadersInterrupted, type GoroutineRunOutcome } from './succession.ts'
+import { markChannelReadersUnfinished, type GoroutineRunOutcome } from './succession.ts'
 import { GoroutineSupervisor } from './supervisor.ts'
 import type { GoroutineThread } from './thread.ts'
 
@@ -12,7 +12,7 @@ export class Goroutines {
   readonly spread: GoroutinePlacer
   readonly remoteStages: RemoteStages
   readonly pipelines = pipelines
-  readonly markReadersInterrupted = markReadersInterrupted
+  readonly markChannelReadersUnfinished = markChannelReadersUnfinished
   /** The outcome of each supervised goroutine run, by its id, until its actor has received it (supervisor.ts). */
   readonly unreportedRunOutcomes = new Map<string, Promise<GoroutineRunOutcome>>()
 

@@ -142,7 +142,7 @@ class GoroutineGroup implements WaitNode {
     if (!isRequest || this.#failure !== undefined) return this.#fail(error)
     this.#endRequest = error
     this.#startNoMore()
-    for (const member of this.#members()) void threadOf(this.#by).calls.awaitRunEnd(member, 'replace')
+    for (const member of this.#members()) void threadOf(this.#by).calls.awaitGoroutineEnd(member, 'replace')
   }
 
   /** Starts goroutines up to the limit. After the last one has ended, stops the anchor, and so what they left running. */

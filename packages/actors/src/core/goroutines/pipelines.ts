@@ -7,7 +7,7 @@ import { registerGoroutineSender, type SendableChannels, reportSenderStarted } f
 import { followProducer } from '../channels/moves/kept-senders.ts'
 import type { Cases, ChannelCase } from '../channels/select/cases.ts'
 import { rejectAsAborted, selectOnce } from '../channels/select/select.ts'
-import type { PipelineRules } from '../channels/thread.ts'
+import type { PipelineDrainHooks } from '../channels/thread.ts'
 import { rejectWaitIfCancelled } from '../channels/waiter.ts'
 import { Aborted, ActorStopped } from '../errors.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
@@ -15,10 +15,10 @@ import { markHandled } from '../turns/cancellation/paced-rejections.ts'
 import type { Cell } from '../turns/cell.ts'
 import {
   drain,
-  isAbortedByEndRequest,
+  isAbortedToEndGoroutine,
   isPossiblePipelineChannel,
   noteNewSender,
-  onPrefetchReturned,
+  onPrefetchedValuesPutBack,
   noteSignalledReceive,
   noteSignalledSelect,
 } from './draining.ts'
@@ -27,26 +27,26 @@ import type { GoroutineRunner } from './runner.ts'
 import { DeferredStart, type Started } from './spare-thread.ts'
 import type { GoroutineThread, StartedGoroutine } from './thread.ts'
 
-export const pipelines: PipelineRules = {
+export const pipelines: PipelineDrainHooks = {
   select(cases, signal) {
     const stage = noteSignalledSelect(cases, signal)
     return stage && markHandled(selectInPipeline(cases, stage, signal))
   },
-  onSignalledLoopStart(chan, reader, signal) {
+  onForAwaitWithAbortSignal(chan, reader, signal) {
     noteSignalledReceive(chan, reader, signal)
-    ;(reader?.extra?.run as GoroutineRunner | undefined)?.producer?.onSignalledLoopStart(chan)
+    ;(reader?.extra?.run as GoroutineRunner | undefined)?.producer?.onForAwaitWithAbortSignal(chan)
   },
   isPossiblePipelineChannel,
-  isAbortedByEndRequest,
-  onPrefetchReturned,
+  isAbortedToEndGoroutine,
+  onPrefetchedValuesPutBack,
 }
 
 async function selectInPipeline(cases: Cases, stage: ChannelCase, signal: AbortSignal): Promise<object> {
   const { owner } = stage
   try {
-    if (!isAbortedByEndRequest(signal, owner)) return await selectOnce(cases, stage, signal)
+    if (!isAbortedToEndGoroutine(signal, owner)) return await selectOnce(cases, stage, signal)
   } catch (error) {
-    if (!(error instanceof Aborted && isAbortedByEndRequest(signal, owner))) throw error
+    if (!(error instanceof Aborted && isAbortedToEndGoroutine(signal, owner))) throw error
   }
   const selectOpen = (open: Cases): Promise<object> =>
     rejectWaitIfCancelled(owner) ?? selectOnce(open, stage, undefined)

@@ -36,7 +36,7 @@ const USAGE =
 
 const MISPLACED_OPTIONS =
   'produce: after a goroutine come only its arguments; to give options, write produce(out => write(out), options)'
-const SOURCE_TERMINATED_MESSAGE =
+const PRODUCER_STOP_TIMEOUT_MESSAGE =
   'was asked to end for a move, an upgrade or a shutdown, and was stopped after 20 s, while it may have held a value; pass its ctx.signal to the sleep or receive between two jobs, and put a longer job into ctx.shield'
 const LEFT_STAGE =
   'was left by its reader during a move, an upgrade or a shutdown, so jobs that it had taken may be lost; let the reader go on until its wait with ctx.signal throws'
@@ -241,7 +241,7 @@ async function limitProducer(runner: GoroutineRunner, output: Chan): Promise<voi
   // A stage that drains a producer of its own is not the first.
   const isDraining = runner.produced?.values().some(({ stream }) => stream!.status.isAskedToEnd)
   if (!isDraining && !(receivesWithSignal(runner) && runner.signalledReceive?.chan.stream?.isPrivate))
-    runner.afterShields(() => stop(SOURCE_TERMINATED_MESSAGE))
+    runner.afterShields(() => stop(PRODUCER_STOP_TIMEOUT_MESSAGE))
 }
 /** Resolves when the producer's open shields and pending sends have ended, and it has had a moment to return. */
 async function afterCurrentSend(runner: GoroutineRunner): Promise<void> {

@@ -6,7 +6,7 @@
 import type { Address } from '../actors/address.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Chan } from '../channels/channel.ts'
-import { type InputState, inputStates, isAtWork, onPrefetchReturned, runOf, takeReturned } from './draining.ts'
+import { type InputState, inputStates, isAtWork, onPrefetchedValuesPutBack, runOf, takeReturned } from './draining.ts'
 import { birthOf, keyOf, serialOf } from '../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { askGoroutineToEnd } from '../supervision/cuts.ts'
@@ -52,7 +52,8 @@ export class RemoteStages {
   ): Promise<InputState[]> {
     const started = this.#started.get(stage.id)
     const inputs = names.map(([birth, serial]) => this.#core.channels.entries.get(keyOf(birth.number, serial))?.known)
-    for (const [index, chan] of inputs.entries()) if (chan !== undefined) onPrefetchReturned(chan, returned[index] ?? 0)
+    for (const [index, chan] of inputs.entries())
+      if (chan !== undefined) onPrefetchedValuesPutBack(chan, returned[index] ?? 0)
     const known = inputs.filter(chan => chan !== undefined)
     const states = started === undefined ? [] : await inputStates(started.address, started.starter, known)
     return inputs.map(chan => states[known.indexOf(chan!)] ?? 'outside')

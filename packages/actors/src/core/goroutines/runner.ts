@@ -85,7 +85,7 @@ async function awaitDescendants(runner: GoroutineRunner, result: unknown): Promi
     const children = childrenOf(cell)
     if (children.every(({ id }) => awaited.has(id))) break
     awaited = new Set(children.map(({ id }) => id))
-    const ended = Promise.all(children.map(child => threadOf(cell).calls.awaitRunEnd(child, 'await')))
+    const ended = Promise.all(children.map(child => threadOf(cell).calls.awaitGoroutineEnd(child, 'await')))
     await Promise.race([stopped, ended])
   }
 }
@@ -139,7 +139,7 @@ export class GoroutineRunner {
   needsOvertime = false
   hasLostMember = false
   /** Called before a `for await` loop of the goroutine takes its next value from a channel. */
-  beforeLoopReceive: ((chan: Chan) => void) | undefined = undefined
+  beforeForAwaitReceive: ((chan: Chan) => void) | undefined = undefined
   /** Set for a goroutine of `produce`. Such a goroutine takes a request to end only from this stream. */
   output: Stream | undefined = undefined
   /** The channels of the producers that this goroutine has started. Each stays listed unless its producer ends undisturbed. */
@@ -428,7 +428,7 @@ export class GoroutineRunner {
     this.#cancelStallReport ??= this.cell.core.later(DEFAULT_WORK_LIMIT_MS, () => this.reportStall())
     this.apply({ type: 'request', reachesAll })
     if (this.supervised?.kind === 'service' && !this.hasSignal && this.successor && this.#hasTerminationDeadline)
-      this.#terminateBetweenInputs()
+      this.#terminateBeforeNextReceive()
   }
   /** True if a leave, an upgrade or a request with a time limit will terminate the goroutine, and report that. */
   get #hasTerminationDeadline(): boolean {
@@ -438,11 +438,11 @@ export class GoroutineRunner {
   /**
    * Terminates a service between two rounds of its input loop, since at the deadline it may be in the middle of a job.
    */
-  #terminateBetweenInputs(): void {
+  #terminateBeforeNextReceive(): void {
     const { cell } = this
-    if (this.beforeLoopReceive !== undefined || !this.hasBegun) return
+    if (this.beforeForAwaitReceive !== undefined || !this.hasBegun) return
     const { inputs } = describeArguments(cell.core, [this.args, this.mailbox])
-    this.beforeLoopReceive = chan => {
+    this.beforeForAwaitReceive = chan => {
       // Leave the service running if its input is closed or a `stopping` hook sent to it: it then returns by itself.
       if (!inputs.includes(chan) || chan.closed || this.#state.work !== 'open' || this.stopped !== undefined) return
       if (this.hasSignal || this.awaitsGoroutines || this.shields?.isOpen || !this.#hasTerminationDeadline) return
@@ -450,10 +450,10 @@ export class GoroutineRunner {
       requestStop(cell, false)
     }
     for (const wait of [...CancelScope.of(cell)])
-      if (wait instanceof Wait && wait.loops) this.beforeLoopReceive(wait.chan)
+      if (wait instanceof Wait && wait.loops) this.beforeForAwaitReceive(wait.chan)
   }
   /** Notes that this producer, or a goroutine that it has started, loops over a channel with a signal. */
-  onSignalledLoopStart(chan: Chan): void {
+  onForAwaitWithAbortSignal(chan: Chan): void {
     this.#isSource ||= isInputOfService(this, chan)
     this.#askIfSource()
   }

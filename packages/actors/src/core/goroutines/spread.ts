@@ -9,7 +9,7 @@ import { StagePlacement } from './stage-placement.ts'
 import type { GoroutineThread } from './thread.ts'
 
 /** For this long, placement counts a new goroutine as load, as its thread may not be reported as busy yet. */
-const NEW_GOROUTINE_COUNTS_BUSY_MS = 100
+const ASSUME_NEW_GOROUTINE_BUSY_MS = 100
 /** The extra weight of a goroutine of the same definition, so that equal workers are spread over different threads. */
 const SAME_DEFINITION_LOAD_WEIGHT = 2
 
@@ -24,7 +24,7 @@ class ThreadGoroutineLoad {
   countCompetingGoroutines(protocol: number, now: number): number {
     const { starting, countByProtocol } = this
     for (const start of starting) {
-      if (now - start.at < NEW_GOROUTINE_COUNTS_BUSY_MS) break
+      if (now - start.at < ASSUME_NEW_GOROUTINE_BUSY_MS) break
       starting.delete(start)
     }
     return Math.max(starting.size, SAME_DEFINITION_LOAD_WEIGHT * (countByProtocol.get(protocol) ?? 0))

@@ -12,11 +12,11 @@ import { DeferredStart, IDLE_SAMPLES, MAX_SAMPLES, SAMPLE_INTERVAL_MS, type Star
 import type { GoroutineThread } from './thread.ts'
 
 /** The main thread, one worker and one extra for goroutines. With more threads, pipeline stages are spread anyway. */
-const THREAD_COUNT_ON_TWO_CORES = 3
+const MAX_THREADS_TO_COLOCATE_STAGES = 3
 /** A pipeline stage gets its own thread if its neighbor is sampled busy this often. Fewer could be a cold start. */
-const MIN_WORK_SAMPLES = 20
+const MIN_BUSY_SAMPLES_FOR_OWN_THREAD = 20
 /** If a pipeline's first value takes longer than this, the time is put down to set-up, not to work for each value. */
-const MAX_FIRST_VALUE_SAMPLE_MS = 250
+const MAX_FIRST_VALUE_MEASURING_MS = 250
 /** The most pipeline stages that may wait for a thread to be chosen. Limited, as each waits for the one before it. */
 const MAX_STAGES_AWAITING_PLACEMENT = 64
 /** The search for channels looks at this many values of a goroutine's arguments, the outermost first. */
@@ -45,7 +45,7 @@ export class StagePlacement {
 
   /** Starts a goroutine by calling `start`, and notes its channels. */
   start(protocol: number, args: readonly unknown[], start: Start): Started {
-    if (this.#core.platform.threads > THREAD_COUNT_ON_TWO_CORES) return start()
+    if (this.#core.platform.threads > MAX_THREADS_TO_COLOCATE_STAGES) return start()
     const sides = channelsIn(args)
     const channels = [...sides.keys()]
     const links = channels.filter(({ capacity }) => capacity === 0)
@@ -105,8 +105,8 @@ export class StagePlacement {
       const awaitsInput = !hasInput && unused.some(({ receivers }) => isRemote(receivers.first))
       idleSamples = activity === 'idle' || hasOutput || awaitsInput ? idleSamples + 1 : 0
       if (idleSamples === 0 && activity === 'busy' && busySamples++ === 0) busySince = platform.now()
-      const isValueWork = hasInput || (hasOutput && platform.now() - busySince <= MAX_FIRST_VALUE_SAMPLE_MS)
-      if (busySamples >= MIN_WORK_SAMPLES && isValueWork) return true
+      const isValueWork = hasInput || (hasOutput && platform.now() - busySince <= MAX_FIRST_VALUE_MEASURING_MS)
+      if (busySamples >= MIN_BUSY_SAMPLES_FOR_OWN_THREAD && isValueWork) return true
     }
     return false
   }

@@ -20,7 +20,7 @@ import { type GoroutineThread, threadOf } from './thread.ts'
  * What the caller wants of a goroutine, in the words of the wire. `await`: only its outcome. `adopt`: that it ends, as its
  * actor now runs on the caller's thread. `replace`: that it ends in time, or else is cut.
  */
-export type RunEndRequest = 'adopt' | 'replace' | 'await'
+export type GoroutineEndRequest = 'adopt' | 'replace' | 'await'
 /** How a goroutine's run has ended. `superseded`: its actor moved again. `ended`: unfinished, so it must run again. */
 export type GoroutineRunOutcome = 'superseded' | 'ended' | ['value', unknown] | ['error', TroupeError]
 
@@ -30,7 +30,7 @@ const GOROUTINE_REPLACED_REASON = 'its work goes on elsewhere, or with newer cod
  * Called when an actor that is not running sends on a channel or closes it. Before a move, that is how a `stopping`
  * hook or an abort listener tells a goroutine to return, which then has not completed its work.
  */
-export function markReadersInterrupted(cell: Cell, chan: Chan): void {
+export function markChannelReadersUnfinished(cell: Cell, chan: Chan): void {
   if ((cell.extra?.origins ?? cell.extra?.supervisor) === undefined) return
   if (cell.status !== 'leaving' && cell.turn?.method.name !== 'stopping') return
   for (const goroutine of startedGoroutines(cell)) threadOf(cell).calls.markUnfinished(goroutine, channelIdOf(chan))
@@ -49,10 +49,10 @@ function channelIdOf(chan: Chan): string {
 // ── on the goroutine's own thread ──────────────────────────────────────────────────────────────────────────────
 
 /** Resolves with the goroutine's outcome once it has ended. `from` is the thread of the actor that supervises it. */
-export function handleRunEndRequest(
+export function handleGoroutineEndRequest(
   core: GoroutineThread,
   address: Address,
-  wish: RunEndRequest,
+  wish: GoroutineEndRequest,
   from: number,
 ): GoroutineRunOutcome | Promise<GoroutineRunOutcome> {
   const cell = core.directory.at(core.routes.of(address))
@@ -60,16 +60,16 @@ export function handleRunEndRequest(
   if (cell === undefined || runner === undefined)
     return core.goroutines.unreportedRunOutcomes.get(address.id) ?? 'ended'
   const { promise, resolve } = Promise.withResolvers<GoroutineRunOutcome>()
-  void awaitRunOutcome(runner).then(resolve)
+  void awaitGoroutineOutcome(runner).then(resolve)
   if (wish === 'await') return promise
   // An end request is resent after any thread loss, so only one from a different thread replaces the previous request.
   if (runner.successor?.thread !== from) runner.successor?.supersede()
   runner.successor = { thread: from, supersede: () => resolve('superseded') }
   if (runner.supervised !== undefined) askGoroutineToEnd(cell, 'its actor has moved, or has newer code')
-  if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) endRunByDeadline(runner)
+  if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) endGoroutineByDeadline(runner)
   return promise
 }
-function endRunByDeadline({ cell, ended, needsOvertime }: GoroutineRunner): void {
+function endGoroutineByDeadline({ cell, ended, needsOvertime }: GoroutineRunner): void {
   askGoroutineToEnd(cell, GOROUTINE_REPLACED_REASON)
   const cancels = [
     cell.core.later(DEFAULT_WORK_LIMIT_MS, () => askGoroutineToEnd(cell, GOROUTINE_REPLACED_REASON, true)),
@@ -82,7 +82,7 @@ function endRunByDeadline({ cell, ended, needsOvertime }: GoroutineRunner): void
 }
 
 /** Resolves with a goroutine's outcome. If another run must continue its work, its sends have arrived by then. */
-export async function awaitRunOutcome(runner: GoroutineRunner): Promise<GoroutineRunOutcome> {
+export async function awaitGoroutineOutcome(runner: GoroutineRunner): Promise<GoroutineRunOutcome> {
   const [end] = await Promise.allSettled([runner.ended])
   if (runner.hasEndedByItself)
     return end.status === 'fulfilled' ? ['value', end.value] : ['error', end.reason as TroupeError]

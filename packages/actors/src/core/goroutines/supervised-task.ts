@@ -23,11 +23,11 @@ import {
   GoroutineSupervisor,
   isDeparted,
   nameIn,
-  keyOfQueuedStart,
+  uniqueKeyForQueuedGoroutine,
   reportIfQueued,
   stoppedOutcome,
   type SupervisedEntry,
-  withDefaultKind,
+  withServiceAsDefaultKind,
 } from './supervisor.ts'
 import { GoroutineCall } from './goroutine.ts'
 import { closeMailbox, keptArguments, newMailbox } from './task.ts'
@@ -87,7 +87,7 @@ export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unkno
   core.checkEarlyReply?.(cell, 'go', call.args)
   const args = keptArguments(core, call, actor)
   const spec: GoroutineSpec = [goroutine.name, args, restart, fileOf(goroutine), kind]
-  const key = queue === true ? keyOfQueuedStart(core, localName) : localName
+  const key = queue === true ? uniqueKeyForQueuedGoroutine(core, localName) : localName
   if (actor === cell || actor?.status === 'running') {
     const entry = GoroutineSupervisor.of(actor).declare(key, spec, goroutine, isInStartedHook(cell))
     return new SupervisedTask(owner, entry.key, { entry })
@@ -118,7 +118,7 @@ export function answerRequest(
       if (cell.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
       return void GoroutineSupervisor.of(cell).declare(
         name,
-        withDefaultKind(cell.core.copyFor(request[1], cell) as GoroutineSpec),
+        withServiceAsDefaultKind(cell.core.copyFor(request[1], cell) as GoroutineSpec),
       )
     case 'ended':
       return supervisor?.onRunEnded(name, request[1], request[2])

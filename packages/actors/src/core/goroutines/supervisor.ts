@@ -23,7 +23,7 @@ import { isWanted } from '../closing/recalled-services.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
-import { type GoroutineRunOutcome, awaitRunOutcome } from './succession.ts'
+import { type GoroutineRunOutcome, awaitGoroutineOutcome } from './succession.ts'
 import type { GoroutineRunner } from './runner.ts'
 import type { GoroutineValue } from './goroutine.ts'
 import { closeMailbox, newMailbox, reasonOf, reportUnobserved } from './task.ts'
@@ -51,7 +51,7 @@ export type GoroutineSpec = readonly [
   kind: GoroutineKind,
 ]
 /** A node of 0.8.0 may send a goroutine without a kind. It counts as a service, so a move cannot end it for good. */
-export const withDefaultKind = ([name, args, restart, file, kind]: GoroutineSpec): GoroutineSpec => [
+export const withServiceAsDefaultKind = ([name, args, restart, file, kind]: GoroutineSpec): GoroutineSpec => [
   name,
   args,
   restart,
@@ -63,7 +63,7 @@ export const withDefaultKind = ([name, args, restart, file, kind]: GoroutineSpec
 export const fileOf = (code: BehaviorValue): string => withoutQuery(code[source].url).split('/').slice(-2).join('/')
 
 /** Returns a key that no other start has. The caller makes it, as its task must not wait for the actor's thread. */
-export const keyOfQueuedStart = ({ platform }: GoroutineThread, name: string): string =>
+export const uniqueKeyForQueuedGoroutine = ({ platform }: GoroutineThread, name: string): string =>
   name + QUEUE_MARK + platform.random().toString(36).slice(2) + platform.random().toString(36).slice(2)
 export const nameIn = (key: string): string => key.split(QUEUE_MARK, 1)[0]!
 
@@ -153,7 +153,7 @@ export class GoroutineSupervisor {
     this.#cell = cell
     this.#core = threadOf(cell)
     for (const [key, data] of wire) {
-      if (data.spec !== undefined) data.spec = withDefaultKind(data.spec)
+      if (data.spec !== undefined) data.spec = withServiceAsDefaultKind(data.spec)
       this.#list(new SupervisedEntry(key, data))
     }
   }
@@ -243,7 +243,7 @@ export class GoroutineSupervisor {
       const { key, data } = entry
       const run = data.run?.address
       if (run !== undefined)
-        void this.#core.calls.awaitRunEnd(run, 'adopt').then(end => this.onRunEnded(key, run.id, end))
+        void this.#core.calls.awaitGoroutineEnd(run, 'adopt').then(end => this.onRunEnded(key, run.id, end))
     }
   }
   hold(kind?: GoroutineKind): void {
@@ -349,7 +349,7 @@ export class GoroutineSupervisor {
   async #reportEnd(name: string, runner: GoroutineRunner): Promise<void> {
     const { goroutines, calls } = this.#core
     const { id } = runner.cell.address
-    const ended = awaitRunOutcome(runner)
+    const ended = awaitGoroutineOutcome(runner)
     goroutines.unreportedRunOutcomes.set(id, ended)
     const answer = await ended
     // This list needs the end even during a move, which may yet be undone.

@@ -106,7 +106,7 @@ function packTask(task: Task): PackedTask {
 /** Reports the loss of the goroutine's thread, in case the thread of its task is gone too. */
 async function reportLoss(chan: Chan, address: Address): Promise<void> {
   const core = chan.core as GoroutineThread
-  await core.calls.awaitRunEnd(address, 'await')
+  await core.calls.awaitGoroutineEnd(address, 'await')
   if (!core.peers.hasLost(address.home)) return
   const about = { actor: address.id, method: 'body', ran: 'unknown' as const }
   report(chan, { error: core.nodes.lossOf(address.home, what => `${address.id}: ${what}`, about) })

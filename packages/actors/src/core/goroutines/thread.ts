@@ -12,7 +12,7 @@ import type { Goroutines } from './goroutines.ts'
 import type { StageCall } from './remote-stages.ts'
 import type { GoroutineRunner } from './runner.ts'
 import type { Started } from './spare-thread.ts'
-import type { GoroutineRunOutcome, RunEndRequest } from './succession.ts'
+import type { GoroutineRunOutcome, GoroutineEndRequest } from './succession.ts'
 import type { SupervisorRequest } from './supervised-task.ts'
 
 /**
@@ -59,7 +59,7 @@ export interface GoroutineThread extends ClosingThread {
     /** Asks a goroutine, and all goroutines that it has started, to end. Does nothing for an actor. */
     askToEnd(goroutine: Address): void
     /** Resolves once a goroutine anywhere has ended, with its result or the state of its work. Never rejects. */
-    awaitRunEnd(goroutine: Address, wish: RunEndRequest): Promise<GoroutineRunOutcome>
+    awaitGoroutineEnd(goroutine: Address, wish: GoroutineEndRequest): Promise<GoroutineRunOutcome>
     /** Sends a request about the supervised goroutine `name` to its actor, wherever that is. */
     supervise(actor: Address, name: string, request: SupervisorRequest): Promise<unknown>
     /** Tells a goroutine's thread to count it as interrupted, not finished, when it returns (succession.ts). */

@@ -22,7 +22,7 @@ import {
   HAS_BACKLOG,
   NEARLY_FULL_FLAG_INDEX,
   NO_BACKLOG,
-  BACKPRESSURE_BUDGET_SHARE,
+  BACKPRESSURE_MEMORY_FRACTION,
 } from '../message-budget.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { MessagingThread } from './thread.ts'
@@ -30,9 +30,9 @@ import type { MessagingThread } from './thread.ts'
 /** How often a thread checks whether a receiver's backlog has cleared. */
 const BACKLOG_CHECK_INTERVAL_MS = 20
 /** `ref.ready()` waits while this share of the message memory is used, so that the tells after it find room. */
-const READY_WAITS_AT_BUDGET_SHARE = 0.95
+const MEMORY_FRACTION_TO_PAUSE_SENDERS = 0.95
 /** The extra share of the message memory that sends from handlers may use, so that accepted work can finish. */
-const HANDLER_RESERVE_SHARE = 0.1
+const EXTRA_MEMORY_FRACTION_FOR_HANDLERS = 0.1
 const MAILBOX_FULL_ADVICE =
   'too many messages wait in this process, so this one was not sent. ' +
   'In a loop, write: if (i % 1000 === 0) await ref.ready(). For more room, set messageMemory in createSystem'
@@ -61,10 +61,10 @@ export class Backpressure {
   /**
    * The actors that this thread has marked as backlogged, by id, each with the function that gives its pressure now.
    */
-  readonly #pressureReadersByActor = new Map<number, () => number>()
+  readonly #backlogLevelGettersByActor = new Map<number, () => number>()
   readonly #queuedBytesByReceiver = new Map<number, QueuedBytesForReceiver>()
   /** The counter to which the latest sent message will be charged, and the size of its queue before that message. */
-  #lastChargedSend: { readonly queued: QueuedBytesForReceiver; readonly before: number } | undefined
+  #lastSendAwaitingByteCount: { readonly queued: QueuedBytesForReceiver; readonly before: number } | undefined
 
   constructor(core: MessagingThread) {
     this.#core = core
@@ -75,7 +75,7 @@ export class Backpressure {
     const { platform, failures, groups } = this.#core
     const name = platform.methods.text(method)
     const key = routedKeyOf(to, name, argument)
-    this.#chargePreviousSend(to, key)
+    this.#countBytesOfPreviousSend(to, key)
     if (isSentByHandler(owner))
       this.#shareBacklogLevelWithThreads(backlogTableIdOf(owner.address), () =>
         Math.min(FEEDS_BACKLOG, this.#pressureOf(to, key)),
@@ -92,21 +92,23 @@ export class Backpressure {
   async waitUntilAccepting(to: Address, owner: LiveActor | undefined, key: string | undefined): Promise<void> {
     const core = this.#core
     while (
-      this.#mustRefuseMessage(core.routes.of(to), key, owner, READY_WAITS_AT_BUDGET_SHARE) &&
+      this.#mustRefuseMessage(core.routes.of(to), key, owner, MEMORY_FRACTION_TO_PAUSE_SENDERS) &&
       !core.phase.isStoppingAll
     )
       await new Promise<void>(done => core.later(BACKLOG_CHECK_INTERVAL_MS, done))
   }
   #mustRefuseMessage(to: Address, key: string | undefined, sender: LiveActor | undefined, maxShare = 1): boolean {
-    const [reserve, refusedAt] = isSentByHandler(sender) ? [HANDLER_RESERVE_SHARE, HAS_BACKLOG] : [0, FEEDS_BACKLOG]
-    const share = this.#core.platform.budget.updateUsedShare() - reserve
+    const [reserve, refusedAt] = isSentByHandler(sender)
+      ? [EXTRA_MEMORY_FRACTION_FOR_HANDLERS, HAS_BACKLOG]
+      : [0, FEEDS_BACKLOG]
+    const share = this.#core.platform.budget.refreshUsedMemoryFraction() - reserve
     // Refuse sends to a thread with a long queue early, so that a blocked thread cannot use up all message memory.
     if (
       share >= maxShare ||
-      (share >= READY_WAITS_AT_BUDGET_SHARE && this.#bytesQueuedFor(to) > this.#core.limits.paced.bytes)
+      (share >= MEMORY_FRACTION_TO_PAUSE_SENDERS && this.#bytesQueuedFor(to) > this.#core.limits.paced.bytes)
     )
       return true
-    return share >= BACKPRESSURE_BUDGET_SHARE && this.#pressureOf(to, key) >= refusedAt
+    return share >= BACKPRESSURE_MEMORY_FRACTION && this.#pressureOf(to, key) >= refusedAt
   }
   /** An actor's backpressure level. It has a backlog if many messages wait in its mailbox, or here on their way. */
   #pressureOf(to: Address, key: string | undefined): number {
@@ -127,16 +129,16 @@ export class Backpressure {
       : (to.route?.heldBytes ?? 0) + (platform.bytesQueuedForThread?.(routes.threadIdOf(to)) ?? 0)
   }
   /** Charges the previous message by the growth of its queue, as a message's size is known only once it is sent. */
-  #chargePreviousSend(to: Address, key: string | undefined): void {
-    const last = this.#lastChargedSend
+  #countBytesOfPreviousSend(to: Address, key: string | undefined): void {
+    const last = this.#lastSendAwaitingByteCount
     if (last !== undefined) last.queued.bytes += Math.max(0, this.#bytesQueuedFor(last.queued.to) - last.before)
-    this.#lastChargedSend = undefined
+    this.#lastSendAwaitingByteCount = undefined
     const before = this.#bytesQueuedFor(to)
     if (before <= this.#core.limits.paced.bytes) return
     this.#scheduleBacklogCheck()
     const id = backlogTableIdOf(to, key)
     if (!this.#queuedBytesByReceiver.has(id)) this.#queuedBytesByReceiver.set(id, { to, bytes: 0 })
-    this.#lastChargedSend = { queued: this.#queuedBytesByReceiver.get(id)!, before }
+    this.#lastSendAwaitingByteCount = { queued: this.#queuedBytesByReceiver.get(id)!, before }
   }
   /** Returns the handler that a message calls, or undefined if the message must not be refused. */
   #refusableHandlerOf(
@@ -167,7 +169,7 @@ export class Backpressure {
   /** Passes a receiver's backpressure on to the router that forwards to it. Called while message memory is short. */
   propagateBackpressure({ address, turn }: Cell, to: Address, method: number, argument: unknown): void {
     const key = routedKeyOf(to, this.#core.platform.methods.text(method), argument)
-    this.#chargePreviousSend(to, key)
+    this.#countBytesOfPreviousSend(to, key)
     this.#shareBacklogLevelWithThreads(
       backlogTableIdOf(address, turn && routedKeyOf(address, turn.method.name, turn.argument)),
       () => this.#pressureOf(to, key),
@@ -177,15 +179,15 @@ export class Backpressure {
   #shareBacklogLevelWithThreads(actor: number, pressureNow: () => number): void {
     const { budget } = this.#core.platform
     const pressure = pressureNow()
-    if (pressure <= (this.#pressureReadersByActor.get(actor)?.() ?? NO_BACKLOG)) return
+    if (pressure <= (this.#backlogLevelGettersByActor.get(actor)?.() ?? NO_BACKLOG)) return
     this.#scheduleBacklogCheck()
-    this.#pressureReadersByActor.set(actor, pressureNow)
+    this.#backlogLevelGettersByActor.set(actor, pressureNow)
     budget.markBacklogLevel(actor, pressure)
-    budget.publishBackloggedActorCount(this.#pressureReadersByActor.size)
+    budget.publishBackloggedActorCount(this.#backlogLevelGettersByActor.size)
   }
   /** Starts the periodic check of backlogs, unless it is running. Call it before recording a new backlog. */
   #scheduleBacklogCheck(): void {
-    if (this.#pressureReadersByActor.size + this.#queuedBytesByReceiver.size === 0)
+    if (this.#backlogLevelGettersByActor.size + this.#queuedBytesByReceiver.size === 0)
       this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())
   }
   #checkBacklogs(): void {
@@ -193,15 +195,15 @@ export class Backpressure {
     for (const [id, { to }] of this.#queuedBytesByReceiver)
       if (budget.words[NEARLY_FULL_FLAG_INDEX] === 0 || this.#bytesQueuedFor(to) <= this.#core.limits.paced.bytes)
         this.#queuedBytesByReceiver.delete(id)
-    for (const [actor, pressureNow] of this.#pressureReadersByActor) {
+    for (const [actor, pressureNow] of this.#backlogLevelGettersByActor) {
       if (budget.words[NEARLY_FULL_FLAG_INDEX] !== 0 && pressureNow() !== NO_BACKLOG) continue
-      this.#pressureReadersByActor.delete(actor)
+      this.#backlogLevelGettersByActor.delete(actor)
       budget.markBacklogLevel(actor, NO_BACKLOG)
     }
     // Publish all backlogs again, as an actor that hashes to the same shared-memory slot may have cleared that slot.
-    for (const [actor, pressureNow] of this.#pressureReadersByActor) budget.markBacklogLevel(actor, pressureNow())
-    budget.publishBackloggedActorCount(this.#pressureReadersByActor.size)
-    if (this.#pressureReadersByActor.size + this.#queuedBytesByReceiver.size > 0)
+    for (const [actor, pressureNow] of this.#backlogLevelGettersByActor) budget.markBacklogLevel(actor, pressureNow())
+    budget.publishBackloggedActorCount(this.#backlogLevelGettersByActor.size)
+    if (this.#backlogLevelGettersByActor.size + this.#queuedBytesByReceiver.size > 0)
       this.#core.later(BACKLOG_CHECK_INTERVAL_MS, () => this.#checkBacklogs())
   }
 }

@@ -49,7 +49,7 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
     return this.frames.bytes
   }
   /** Called before a message is forwarded to the route's next hop. Remembers asks that would be lost with that hop. */
-  noteSent(frame: HeldFrame): void {
+  rememberIfForwardedAsk(frame: HeldFrame): void {
     const words = wordsOf(frame)
     if (kindIn(words[1]!) !== ASK || (words[1]! & (DEADLINE << 8)) !== 0 || words[FIRST_SENDER] === this.self) return
     if (this.forwardedAsks.push(words.slice(0, FIRST_SENDER + 1)) > 2 * MAX_FORWARDED_ASKS)
@@ -60,7 +60,7 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
     super.answered(ticket, kind, location, epoch)
   }
   /** Holds these frames back, ahead of those that the route already holds. */
-  holdAtFront(first: readonly HeldFrame[]): void {
+  prependHeldFrames(first: readonly HeldFrame[]): void {
     const { frames } = this
     const { count } = frames
     for (const frame of first) frames.push(frame)

@@ -31,7 +31,7 @@ export function actorAndDescendants(top: Cell): Cell[] {
 }
 
 /** True if the actor or one of its descendants may have messages or turns that a stop must wait for. */
-export function hasTreeWorkToDrain(top: Cell): boolean {
+export function mayActorOrDescendantsBeBusy(top: Cell): boolean {
   const mayHaveWork = (cell: Cell): boolean => isBusy(cell) || Boolean(cell.extra?.remoteChildren?.size)
   if (top.extra?.run !== undefined) return false
   return top.extra?.firstChild === undefined ? mayHaveWork(top) : actorAndDescendants(top).some(mayHaveWork)

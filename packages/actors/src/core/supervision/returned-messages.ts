@@ -37,7 +37,7 @@ function localRouterOf(cell: Cell): Cell | undefined {
 }
 
 /** Makes a local router hold back messages for this stopping actor's key. False if it already does, or cannot. */
-export function holdKeyMessagesAtRouter(cell: Cell, router = localRouterOf(cell)): boolean {
+export function askRouterToPauseDelivery(cell: Cell, router = localRouterOf(cell)): boolean {
   const holdKey = router && traitsOf(router.address.protocol)?.holdKey
   return holdKey?.(router!.state as never, cell.extra!.as!.key, cell.address.id) === true
 }
@@ -53,17 +53,17 @@ const isSelfInitiatedStop = ({ stop, hasRequestedOwnStop }: Extra): boolean =>
   stop?.isEarly === true || hasRequestedOwnStop
 
 /** True if a key's actor must delay its stop until its router holds back new messages. `stop` is then called later. */
-export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean {
+export function deferStopUntilDeliveryPaused(cell: Cell, stop: () => void): boolean {
   const { core, address, parent } = cell
   const extra = cell.extra!
   if (extra.stop === undefined || parent === undefined || core.phase.isStopping || core.phase.isRetired) return false
-  if (extra.stop.routerHoldRequest !== undefined) return extra.stop.routerHoldRequest.status === 'asked'
+  if (extra.stop.requestToPauseDelivery !== undefined) return extra.stop.requestToPauseDelivery.status === 'asked'
   if (!isSelfInitiatedStop(extra) || traitsOf(parent.protocol)?.holdKey === undefined) return false
   // Just after the actor or its router has moved, messages between them may still be passing through the old thread.
   const router = localRouterOf(cell)
   if (router !== undefined && address.cell !== undefined && fenceTo(router, address) === undefined) return false
   const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>()
-  extra.stop.routerHoldRequest = { status: 'asked', confirm }
+  extra.stop.requestToPauseDelivery = { status: 'asked', confirm }
   const request = [extra.as!.key, FLUSH, KEY_ACTOR_STOPPING, address.id]
   // Ask the router to hold back new messages for this key. A router of release 0.8.0 cannot, and replies undefined.
   new ActorRef(parent, undefined, { deadline: DEFAULT_WORK_LIMIT_MS }).askUnknown(ROUTE, request).then(
@@ -71,7 +71,7 @@ export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean
     () => confirm(false),
   )
   void confirmed.then(isHeld => {
-    extra.stop!.routerHoldRequest!.status = isHeld ? 'held' : 'failed'
+    extra.stop!.requestToPauseDelivery!.status = isHeld ? 'held' : 'failed'
     stop()
   })
   return true
@@ -80,15 +80,15 @@ export function deferStopUntilRouterHolds(cell: Cell, stop: () => void): boolean
 /** Gives a stopping actor's queued messages back to its router, for the key's next actor. The rest are dead letters. */
 export function returnMessagesToRouter(cell: Cell, why: 'stopped' | 'faulted'): void {
   const extra = cell.extra!
-  const { as, stop, transactions, hasTakenMessage, interleavedQueue } = extra
+  const { as, stop, transactions, hasDequeuedAnyMessage, interleavedQueue } = extra
   const router = localRouterOf(cell)
   const { holdKey, takeBackMail } = (cell.parent && traitsOf(cell.parent.protocol)) ?? {}
-  const isReached = router !== undefined || stop?.routerHoldRequest?.status === 'held'
-  const isUnasked = holdKeyMessagesAtRouter(cell, router)
+  const isReached = router !== undefined || stop?.requestToPauseDelivery?.status === 'held'
+  const isUnasked = askRouterToPauseDelivery(cell, router)
   const keepsMail =
     why !== 'faulted' && (isUnasked || (isReached && isSelfInitiatedStop(extra) && !!(holdKey ?? takeBackMail)))
   const work = transactions?.takeWorkForNextActivation(keepsMail)
-  if (!keepsMail || (!hasTakenMessage && work === undefined)) return
+  if (!keepsMail || (!hasDequeuedAnyMessage && work === undefined)) return
   // Only calls that the router can route are returned to it. Events are returned only if their subscriptions continue.
   const isKept = (method: string): boolean =>
     method === HEARD ? work !== undefined : takeBackMail !== undefined || isUserCall(method)

@@ -13,7 +13,7 @@ export function updateStateLossRisk(cell: Cell, isUnsaved = false): void {
   const isSafe = isInternal
     ? cell.extra?.handover === undefined
     : protocol.isPersistent || behavior.checkpoint === 'turn'
-  if (cell.hasStateAtRisk || (isSafe && !isUnsaved)) return
-  cell.hasStateAtRisk = true
+  if (cell.wouldLoseStateIfThreadEnds || (isSafe && !isUnsaved)) return
+  cell.wouldLoseStateIfThreadEnds = true
   cell.core.directory.atRisk[0]!++
 }

@@ -13,10 +13,10 @@ import { type Cell, NO_STATE } from '../turns/cell.ts'
 import type { Asker } from '../actors/ask.ts'
 import type { Stopping } from '../behaviors/definition.ts'
 import { ActorStopped, type Ran, type TroupeError } from '../errors.ts'
-import { drainActorTree, hasTreeWorkToDrain } from './orderly-stop.ts'
+import { drainActorTree, mayActorOrDescendantsBeBusy } from './orderly-stop.ts'
 import {
-  deferStopUntilRouterHolds,
-  holdKeyMessagesAtRouter,
+  deferStopUntilDeliveryPaused,
+  askRouterToPauseDelivery,
   markSelfInitiatedStop,
   returnMessagesToRouter,
 } from './returned-messages.ts'
@@ -41,17 +41,17 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   if (core.handoffs.departures.defers(cell, () => void forwardStopToMovedActor(cell, drain, done))) return
   const isStopping = cell.status === 'stopping'
   if (!isStopping) cell.loaded?.mayEnd?.(cell, 'stop')
-  const drains = drain && !isStopping && (cell.extra?.stop !== undefined || hasTreeWorkToDrain(cell))
+  const drains = drain && !isStopping && (cell.extra?.stop !== undefined || mayActorOrDescendantsBeBusy(cell))
   const extra = cell.ensureExtra()
   const stop = extra.ensureStop()
   if (done !== undefined) (stop.onStopped ??= []).push(done)
   if (isStopping) return
-  if (stop.routerHoldRequest?.status === 'asked') return stop.routerHoldRequest.confirm(drain)
+  if (stop.requestToPauseDelivery?.status === 'asked') return stop.requestToPauseDelivery.confirm(drain)
   stop.isOwn = false
   if (drains) {
     if (stop.drains || stop.isImmediate) return
     stop.drains = true
-    holdKeyMessagesAtRouter(cell)
+    askRouterToPauseDelivery(cell)
     return void drainActorTree(cell).then(() => requestStop(cell, false))
   }
   stop.isImmediate = true
@@ -101,7 +101,7 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   if (cell.status === 'stopping' || cell.status === 'stopped') return
   const { handoffs, checkpoints, closeStages, phase } = threadOf(cell)
   if (cell.extra?.as !== undefined) {
-    if (why === 'stopped' && deferStopUntilRouterHolds(cell, beginStopping.bind(undefined, cell, why, error))) return
+    if (why === 'stopped' && deferStopUntilDeliveryPaused(cell, beginStopping.bind(undefined, cell, why, error))) return
     returnMessagesToRouter(cell, why)
   }
   if (!phase.isStaying || cell.extra?.owed !== undefined) closeStages.dropped.onStopping(cell)
@@ -195,7 +195,7 @@ function cancelTimers({ core, extra }: Cell): void {
 }
 
 /** Goroutines may start others faster than a stop reaches them, so it stops those for only this many rounds. */
-const MAX_LATE_CHILD_STOP_ROUNDS = 3
+const MAX_ROUNDS_TO_STOP_NEW_CHILDREN = 3
 
 function stopChildren(cell: Cell, then: () => void): void {
   if (!hasChildren(cell)) return then()
@@ -208,7 +208,7 @@ function stopChildren(cell: Cell, then: () => void): void {
   const childStopped = (): void => {
     if (--left > 0) return
     // Stop the goroutines started during the stop only now, as their starter's `ctx.shield` may have needed them.
-    const late = lateRounds++ < MAX_LATE_CHILD_STOP_ROUNDS ? (extra.lateChildren?.splice(0) ?? []) : []
+    const late = lateRounds++ < MAX_ROUNDS_TO_STOP_NEW_CHILDREN ? (extra.lateChildren?.splice(0) ?? []) : []
     left = late.length
     for (const child of late) core.stop(child, false).then(childStopped, childStopped)
     if (late.length > 0) return

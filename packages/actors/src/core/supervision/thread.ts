@@ -16,7 +16,7 @@ export interface SupervisionThread extends ChannelThread {
   readonly core: SupervisionThread
   /** Removes a stopped actor from the thread. */
   removed(cell: Cell): void
-  readonly closeStages: ChannelThread['closeStages'] & CloseStagesForSupervision
+  readonly closeStages: ChannelThread['closeStages'] & ShutdownHooksForSupervision
   /** Set while a drain or an upgrade collects the work that is cut on this thread. */
   cuts: Cut[] | undefined
   readonly replacements: Replacements
@@ -83,7 +83,7 @@ export interface SupervisionThread extends ChannelThread {
 }
 
 /** The hooks by which starting and stopping actors take part in a system's shutdown (core/closing/close-stages.ts). */
-interface CloseStagesForSupervision {
+interface ShutdownHooksForSupervision {
   hasCutWork: boolean
   readonly accepted: { hasReturned: boolean }
   readonly dropped: { onStopping(cell: Cell): void }

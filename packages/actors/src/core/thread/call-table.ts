@@ -45,9 +45,9 @@ export type CallName = Exclude<(typeof NAMES)[number], typeof REMOVED_CALL_PLACE
 export const callNames: readonly string[] = NAMES
 
 /** The calls that a thread knows only once it has installed an optional part (part.ts). */
-type PartCallName = keyof typeof balancePart.calls | keyof typeof clusterCalls | keyof typeof stallCalls
+type OptionalModuleCallName = keyof typeof balancePart.calls | keyof typeof clusterCalls | keyof typeof stallCalls
 /** The calls that every thread knows. */
-export const calls: Readonly<Record<Exclude<CallName, PartCallName>, CoreCall>> = {
+export const calls: Readonly<Record<Exclude<CallName, OptionalModuleCallName>, CoreCall>> = {
   ...channelCalls,
   ...messageCalls,
   ...moveCalls,

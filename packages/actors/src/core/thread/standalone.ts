@@ -2,7 +2,7 @@
 // threads of a node replace them by installing cluster-part.ts.
 //
 // Invariant: each stand-in answers as the real service would if it knew no other node. No thread id is remote here.
-import type { ClusterDismissals, DismissingGateway } from '../cluster/dismissals.ts'
+import type { ClusterReauthentication, ReauthenticatingGateway } from '../cluster/dismissals.ts'
 import type { NodeShutdownStages } from '../cluster/leave.ts'
 import type { NodeLosses } from '../cluster/node-down.ts'
 import type { Nodes } from '../cluster/nodes.ts'
@@ -22,7 +22,7 @@ export interface ClusterView {
     | 'lossOf'
   > & {
     readonly losses: Pick<NodeLosses, 'lost' | 'bounced' | 'handOver' | 'reportedTo'>
-    readonly dismissals: ClusterDismissals
+    readonly dismissals: ClusterReauthentication
   }
   // oxfmt-ignore
   readonly retirements: Pick<Retirements,
@@ -37,7 +37,7 @@ const no = (): boolean => false
 const nothing = (): undefined => undefined
 
 export function standaloneNodeList(core: JoinableThread): ClusterView['nodes'] {
-  const gateways = new Set<DismissingGateway>()
+  const gateways = new Set<ReauthenticatingGateway>()
   return {
     ...{ all: [], others: [], hosting: [], met: [], hosts: [], listed: [], areKnown: false, someGone: false },
     ...{ hasDown: no, isDown: no, hasLeft: no, named: nothing, infoOf: nothing },
@@ -64,7 +64,7 @@ export function standaloneNodeList(core: JoinableThread): ClusterView['nodes'] {
   }
 }
 
-export function standaloneRetirements(core: JoinableThread): ClusterView['retirements'] {
+export function noOpLeavingThreadTracker(core: JoinableThread): ClusterView['retirements'] {
   return {
     ...{ has: no, isStrange: no, avoids: no, inherits: no, isReplacement: false },
     ...{ partedFrom: nothing, lost: nothing, ended: nothing, moved: nothing },
@@ -80,7 +80,7 @@ export const standaloneStallHandling: ClusterView['stalls'] = {
   unlessVouched: (_thread, _request, answer) => answer,
   unlessMainStalls: answer => answer,
 }
-export const standaloneBarriers: ClusterView['barriers'] = {
+export const noOpMessageOrderBarriers: ClusterView['barriers'] = {
   raised: undefined,
   holds: no,
   lift: nothing,

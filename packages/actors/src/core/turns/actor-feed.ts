@@ -8,7 +8,7 @@ import type { Turn } from './turn.ts'
 import type { Address } from '../actors/address.ts'
 
 /** A subscriber to an `available` actor's events, in the form in which one replica passes it to another. */
-export type FollowerWire = readonly [ref: ActorRef, token: number]
+export type SerializedSubscriber = readonly [ref: ActorRef, token: number]
 
 export interface ActorFeed {
   dropFollowers(isLost: (address: Address) => boolean): void

@@ -55,7 +55,7 @@ export class Cell implements LiveActor {
   /** True if rebalancing must not move the actor. The code that spawned or last moved it sets this. */
   pinned: boolean | undefined = undefined
   /** True if the actor is counted among those that would lose their state if this thread were terminated. */
-  hasStateAtRisk = false
+  wouldLoseStateIfThreadEnds = false
   init: unknown
   parent: Address | undefined
   /**

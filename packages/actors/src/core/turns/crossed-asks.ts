@@ -40,22 +40,22 @@ interface DeadlockProbingThread extends TurnThread {
 }
 
 /** For each actor awaiting deadlock detection: its queued asks that began up to this time are already checked. */
-const asksProbedUntil = new WeakMap<Cell, number>()
+const asksCheckedForDeadlockUntil = new WeakMap<Cell, number>()
 /** For each turn: the ids of the deadlock probes that have passed it. */
 const deadlockProbeIdsByTurn = new WeakMap<Turn, Set<string>>()
 
 /** Schedules deadlock detection when an ask is queued behind a running turn, as every ask cycle is closed that way. */
 export function watchForAskCycle(cell: Cell): void {
-  if (!asksProbedUntil.has(cell)) scheduleCycleSearch(cell, DEADLOCK_PROBE_DELAY_MS, -Infinity)
+  if (!asksCheckedForDeadlockUntil.has(cell)) scheduleCycleSearch(cell, DEADLOCK_PROBE_DELAY_MS, -Infinity)
 }
 function scheduleCycleSearch(cell: Cell, ms: number, until: number): void {
-  if (!asksProbedUntil.has(cell)) cell.core.later(ms, () => startCycleProbes(cell))
-  asksProbedUntil.set(cell, until)
+  if (!asksCheckedForDeadlockUntil.has(cell)) cell.core.later(ms, () => startCycleProbes(cell))
+  asksCheckedForDeadlockUntil.set(cell, until)
 }
 function startCycleProbes(cell: Cell): void {
   const { core } = cell
-  const [since, until] = [asksProbedUntil.get(cell)!, core.platform.now() - DEADLOCK_PROBE_DELAY_MS]
-  asksProbedUntil.delete(cell)
+  const [since, until] = [asksCheckedForDeadlockUntil.get(cell)!, core.platform.now() - DEADLOCK_PROBE_DELAY_MS]
+  asksCheckedForDeadlockUntil.delete(cell)
   // Only a turn that has sent an ask can be in a deadlock. If it sends one later, that ask triggers the detection.
   if (!openTurns(cell).some(turn => turn.mayHaveSentAsk && isBlockingMailbox(turn))) return
   const asks = queuedAsks(cell)

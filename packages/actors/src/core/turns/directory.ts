@@ -98,8 +98,8 @@ export class Directory {
   remove(cell: Cell): void {
     const { address } = cell
     address.cell = undefined
-    if (cell.hasStateAtRisk) this.atRisk[0]!--
-    cell.hasStateAtRisk = false
+    if (cell.wouldLoseStateIfThreadEnds) this.atRisk[0]!--
+    cell.wouldLoseStateIfThreadEnds = false
     const spawnedHere = address.home === this.#core.platform.thread
     if (spawnedHere && !this.#of(address.birth).here.delete(address.serial)) return
     this.size--

@@ -14,13 +14,15 @@ import { hasMethods, replaceValuesInPlace, shallowCopy } from '../values/state-p
  * Each object of an initial state, with the first actor that got it. Simulated threads share this map, like the
  * objects.
  */
-const firstOwnerByObject = new WeakMap<object, { readonly actor: string; readonly original: object }>()
+const firstActorByStateObject = new WeakMap<object, { readonly actor: string; readonly original: object }>()
 
 /** Copies those objects of a new initial state that another actor's state holds too. */
 export function unshareInitialState(cell: Cell): void {
   const { state } = cell
   if (typeof state !== 'object' || state === null || cell.loaded!.isInternal) return
-  cell.state = hasOnlyPrimitiveFields(state) ? { ...state } : (tryCopyPlainData(state) ?? copySharedParts(state, cell))
+  cell.state = hasOnlyPrimitiveFields(state)
+    ? { ...state }
+    : (tryCopyPlainData(state) ?? copyObjectsSharedWithOtherActors(state, cell))
 }
 
 /** True for a plain object of primitives, which a spread can copy. Many initial states are, and need no deep walk. */
@@ -55,16 +57,16 @@ function tryCopyPlainData(state: object): unknown {
 }
 
 /** Copies the objects in an initial state that another actor got first. A restarted actor keeps those that it had. */
-function copySharedParts(state: object, { address }: Cell): unknown {
+function copyObjectsSharedWithOtherActors(state: object, { address }: Cell): unknown {
   const owned = new Map<object, object>()
   const ownOf = (item: unknown): unknown => {
     if (typeof item !== 'object' || item === null) return item
     if (owned.has(item)) return owned.get(item)
-    const first = firstOwnerByObject.get(item)
+    const first = firstActorByStateObject.get(item)
     if (first !== undefined && (first.actor === address.id || hasMethods(item))) return item
     const copy = shallowCopy(first?.original ?? item)
     if (copy === undefined) return item
-    if (first === undefined) firstOwnerByObject.set(item, { actor: address.id, original: copy })
+    if (first === undefined) firstActorByStateObject.set(item, { actor: address.id, original: copy })
     owned.set(item, first === undefined ? item : copy)
     return owned.get(item)
   }

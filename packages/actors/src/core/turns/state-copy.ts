@@ -4,9 +4,9 @@
 import {
   type InitialStateFactory,
   ShapedState,
-  findStateShape,
+  findGettersAndPrototypes,
   type StateGettersAndPrototypes,
-  restoreStateShape,
+  restoreGettersAndPrototypes,
 } from '../actors/state-shape.ts'
 import { stateOf } from '../behaviors/definition.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
@@ -18,14 +18,14 @@ import type { Cell } from './cell.ts'
 export function shapeOfState(cell: Cell): StateGettersAndPrototypes | undefined {
   const { behavior, protocol } = cell.loaded!
   if (typeof cell.state !== 'object' || traitsOf(protocol)?.internal === true) return undefined
-  return findStateShape(behavior, cell.state, initialStateFactoryOf(cell))
+  return findGettersAndPrototypes(behavior, cell.state, initialStateFactoryOf(cell))
 }
 
 /** Sets an actor's state from a copy that the same version of its behavior has made. The actor must have its init. */
 export function restoreStateFromCopy(cell: Cell, from: Pick<Protocol, 'version'>, copy: unknown): void {
   const { plain, shape } = copy instanceof ShapedState ? copy : { plain: copy, shape: undefined }
   const build = (): unknown => stateFrom(cell.loaded!, from, plain)
-  cell.state = shape === undefined ? build() : restoreStateShape(shape, build, initialStateFactoryOf(cell))
+  cell.state = shape === undefined ? build() : restoreGettersAndPrototypes(shape, build, initialStateFactoryOf(cell))
 }
 
 export function initialStateFactoryOf(cell: Cell): InitialStateFactory {

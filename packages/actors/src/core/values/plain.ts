@@ -9,7 +9,7 @@ import { nativeKey } from './natives.ts'
 export const plainMarks: { roots: WeakSet<object> | undefined } = { roots: undefined }
 
 /** The runtime supplies the test for Node.js's own classes here, as the core may not import Node's modules. */
-export const asPlainRuntimeHooks: { isNodeClass?: (name: string, prototype: object) => boolean } = {}
+export const nodeClassDetector: { isNodeClass?: (name: string, prototype: object) => boolean } = {}
 
 /**
  * Lets a value be sent although it holds class instances, such as a parser's tree: `return asPlain(parse(text))`. As with
@@ -59,6 +59,6 @@ function isBuiltIn(prototype: object): boolean {
   if (Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.writable === false) return true
   const Class: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value
   if (typeof Class !== 'function' || Class.name === 'Object' || Class.name === 'Array') return false
-  if (asPlainRuntimeHooks.isNodeClass?.(Class.name, prototype) === true) return true
+  if (nodeClassDetector.isNodeClass?.(Class.name, prototype) === true) return true
   return /\[native code\]\s*\}$/.test(Function.prototype.toString.call(Class))
 }

@@ -1,7 +1,7 @@
 // Keeps the replies of one shard to a broadcast until the reader takes them. It is an ordinary actor, so it moves away
 // from a node that leaves.
 //
-// Invariant: it ends when the reader has taken all outcomes, has stopped it, or has been silent for `MAX_SILENT_MINUTES`.
+// Invariant: it ends once the reader has taken all outcomes, stops it, or is silent for `READER_IDLE_TIMEOUT_MINUTES`.
 import { behavior, type Later } from '../../api/behavior.ts'
 import type { Ref } from '../../api/ref.ts'
 import type { TroupeError } from '../../core/errors.ts'
@@ -24,7 +24,7 @@ export interface ShardBroadcastReply {
 }
 
 export const MINUTE_MS = 60_000
-const MAX_SILENT_MINUTES = 5
+const READER_IDLE_TIMEOUT_MINUTES = 5
 const MAX_OUTCOMES_PER_BATCH = 512
 const MAX_BATCH_BYTES = 64 * 1024
 
@@ -64,7 +64,7 @@ export const collector = behavior(moduleAt(import.meta), {
     /** Keeps the collector alive while the broadcast's reader is still reading, perhaps from other collectors. */
     keep: (ctx): void => void (ctx.state.silentMinutes = 0),
     age(ctx): void {
-      if (ctx.state.reader === undefined && ++ctx.state.silentMinutes > MAX_SILENT_MINUTES + 1) ctx.stop()
+      if (ctx.state.reader === undefined && ++ctx.state.silentMinutes > READER_IDLE_TIMEOUT_MINUTES + 1) ctx.stop()
     },
   },
 })

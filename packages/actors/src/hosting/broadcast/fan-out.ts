@@ -42,7 +42,7 @@ export function fanOut(
   const { from, asker, bytes, method: route } = (ctx as unknown as Context).turn!
   if (keys.length === 0) return { count: 0, shardIds }
   const [method, ...args] = call as [string, ...unknown[]]
-  const outcomes = asker && new OutcomeBatcher(receiver(ctx).core, asker, handlerIn(method), keys.length)
+  const outcomes = asker && new BroadcastReplyBatcher(receiver(ctx).core, asker, handlerIn(method), keys.length)
   const head = (cell.core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS | (asker ? ASKED : 0)
   const sendTo = (key: string): void => {
     const actor = actorOf(key) as ActorRef | undefined
@@ -56,7 +56,7 @@ export function fanOut(
     }
   }
   // Run this shard's keys before broadcasting to more shards, or all calls would queue at once and strain the GC.
-  cell.core.scheduler.runWithWakePriority(() => keys.forEach(sendTo))
+  cell.core.scheduler.sendAndScheduleReceiversFirst(() => keys.forEach(sendTo))
   if (outcomes === undefined) return undefined
   const reply = ctx.later<ShardBroadcastReply>()
   outcomes.collector.then(
@@ -67,7 +67,7 @@ export function fanOut(
 }
 
 /** Sends the replies of one shard's keys to the broadcast's collector actor, in batches. It never moves. */
-class OutcomeBatcher {
+class BroadcastReplyBatcher {
   readonly collector: Promise<Collector>
   readonly asks: BroadcastKeyAsk[] = []
   readonly core: HostingThread
@@ -114,12 +114,12 @@ class BroadcastKeyAsk implements Asker {
   readonly until: number
   settled = false
   readonly #key: string
-  readonly #outcomes: OutcomeBatcher
+  readonly #outcomes: BroadcastReplyBatcher
   #target: Address
   #hasBegun = false
   #relay: RelayedBroadcastAsk | undefined = undefined
 
-  constructor(outcomes: OutcomeBatcher, key: string, router: Address) {
+  constructor(outcomes: BroadcastReplyBatcher, key: string, router: Address) {
     ;({ sender: this.sender, chain: this.chain, startedAt: this.startedAt, until: this.until } = outcomes.broadcast)
     this.#key = key
     this.#outcomes = outcomes
@@ -135,10 +135,10 @@ class BroadcastKeyAsk implements Asker {
   }
   handle(): { thread: number; number: number } {
     this.begin()
-    return this.settled ? { thread: -1, number: -1 } : this.#ensureRelay().handle()
+    return this.settled ? { thread: -1, number: -1 } : this.#getOrCreateRelayedAsk().handle()
   }
   expire(): void {
-    if (!this.settled) this.#ensureRelay().fire()
+    if (!this.settled) this.#getOrCreateRelayedAsk().fire()
   }
   reply(value: unknown, from: Address): void {
     if (this.settled) return
@@ -159,7 +159,7 @@ class BroadcastKeyAsk implements Asker {
     if (this.#relay?.settled === false) this.#relay.settle(undefined)
     this.#outcomes.add(outcome, bytes)
   }
-  #ensureRelay(): RelayedBroadcastAsk {
+  #getOrCreateRelayedAsk(): RelayedBroadcastAsk {
     if (this.#relay !== undefined) return this.#relay
     const { core, method } = this.#outcomes
     const relay = (this.#relay = new RelayedBroadcastAsk(core, this.#target, method, this.sender, this.chain))

@@ -38,10 +38,10 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
   readonly #limits: AskLimits
   readonly #collectors = new Set<Collector>()
   /** For each collector actor with unread replies: a function that starts the fetch of its next batch. */
-  readonly #waitingFetches: (() => void)[] = []
+  readonly #pendingReplyBatchFetches: (() => void)[] = []
   #replies: MemberReply<unknown>[] = []
   /** The number of nodes and shards from which replies to the broadcast are still expected. */
-  #unfinishedSourceCount = 0
+  #pendingNodeAndShardCount = 0
   #runningReplyFetchCount = 0
   #status: 'unread' | 'reading' | 'closed' = 'unread'
   #failure: { readonly error: unknown } | undefined = undefined
@@ -95,9 +95,9 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     this.#trackReplySource((answer as Promise<ShardBroadcastReply>).then(read), error => (this.#failure = { error }))
   }
   #trackReplySource(part: Promise<void>, onError: (error: TroupeError) => unknown): void {
-    this.#unfinishedSourceCount++
+    this.#pendingNodeAndShardCount++
     void part.catch(onError).then(() => {
-      this.#unfinishedSourceCount--
+      this.#pendingNodeAndShardCount--
       this.#wakeReader?.()
     })
   }
@@ -119,7 +119,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       for (let hasMore = false; count > 0 && isWanted();) {
         if (!hasMore) await ask.wait()
         if (isPaced && isWanted())
-          await new Promise<void>(fetch => (this.#waitingFetches.push(fetch), this.#wakeReader?.()))
+          await new Promise<void>(fetch => (this.#pendingReplyBatchFetches.push(fetch), this.#wakeReader?.()))
         if (!isWanted()) break
         const batch = await ask.take().finally(() => isPaced && (this.#runningReplyFetchCount--, this.#wakeReader?.()))
         take(batch.outcomes)
@@ -139,13 +139,13 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
     if (this.#status !== 'unread') throw new InvalidCall('broadcast: its replies can be read only once')
     this.#status = 'reading'
     try {
-      while (this.#unfinishedSourceCount > 0 || this.#replies.length > 0) {
+      while (this.#pendingNodeAndShardCount > 0 || this.#replies.length > 0) {
         for (
           ;
-          this.#runningReplyFetchCount < MAX_CONCURRENT_FETCHES && this.#waitingFetches.length > 0;
+          this.#runningReplyFetchCount < MAX_CONCURRENT_FETCHES && this.#pendingReplyBatchFetches.length > 0;
           this.#runningReplyFetchCount++
         )
-          this.#waitingFetches.shift()!()
+          this.#pendingReplyBatchFetches.shift()!()
         if (this.#replies.length === 0)
           await this.#core.noted(new Promise<void>(wake => (this.#wakeReader = wake)), 'the replies to a broadcast')
         const replies = this.#replies
@@ -158,7 +158,7 @@ export class ReplyStream implements AsyncIterable<MemberReply<unknown>> {
       this.#throwIfFailedOrKeepAlive()
     } finally {
       this.#status = 'closed'
-      for (const fetch of this.#waitingFetches.splice(0)) fetch()
+      for (const fetch of this.#pendingReplyBatchFetches.splice(0)) fetch()
       for (const collector of this.#collectors) stopBroadcastReplyCollector({ collector })
     }
   }

@@ -5,13 +5,13 @@ import type { AnyRef } from '../../api/ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { Feed } from '../../core/feeds/feed.ts'
 import { supports } from '../../core/peers/release.ts'
-import type { FollowerWire } from '../../core/turns/actor-feed.ts'
+import type { SerializedSubscriber } from '../../core/turns/actor-feed.ts'
 import { type TimerData, UserTimer } from '../../core/turns/self-calls.ts'
 import { openTurns } from '../../core/turns/turn.ts'
 import { receiver, type Sends } from '../host.ts'
 import { localCell } from './local-cell.ts'
 
-export type { FollowerWire, TimerData }
+export type { SerializedSubscriber, TimerData }
 
 const feedOf = (ctx: Sends, ref: AnyRef): Feed | undefined => localCell(ctx, ref)?.extra?.feed as Feed | undefined
 
@@ -21,7 +21,7 @@ export function subscribersToShareWithReplica(
   ref: AnyRef,
   to: string,
   withListeners: boolean,
-): FollowerWire[] {
+): SerializedSubscriber[] {
   const { nodes, routes } = receiver(ctx).core
   const mayShareListener = ({ address }: ActorRef): boolean =>
     withListeners && supports(nodes.releaseOf(routes.threadIdOf(address)), 'keyHandover')
@@ -31,7 +31,7 @@ export function subscribersToShareWithReplica(
 export function addSubscribersOfOtherReplica(
   ctx: Sends,
   ref: AnyRef,
-  followers: readonly FollowerWire[],
+  followers: readonly SerializedSubscriber[],
   since?: number,
 ): void {
   const cell = localCell(ctx, ref)

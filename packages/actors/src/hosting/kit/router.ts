@@ -10,7 +10,7 @@ import {
   KEY_ACTOR_STOPPING,
   FLUSH,
   RETURNED_MESSAGE_METHOD,
-  queueKeyForReturnedMessages,
+  queueKeyForUnhandledMessages,
 } from '../../core/behaviors/built-in.ts'
 import { SystemClosed } from '../../core/errors.ts'
 import { declareTraits } from '../declare-traits.ts'
@@ -58,7 +58,7 @@ export function defineRouter(meta: ImportMeta, parts: KeyedHostBehaviors): Keyed
         ctx.state.actors.delete(key)
         ctx.state.ending.delete(key)
         // Each release requeues at the front, so the older messages that the stopped actor gave back go last.
-        for (const parked of [key, queueKeyForReturnedMessages(key)]) keyGate(ctx, settings.group).release(parked)
+        for (const parked of [key, queueKeyForUnhandledMessages(key)]) keyGate(ctx, settings.group).release(parked)
       },
       settled: recordCallOutcome,
     },
@@ -132,7 +132,7 @@ function route(
   if (method === FLUSH)
     return args[0] === KEY_ACTOR_STOPPING ? confirmKeyActorStop(ctx, key, args[1] as string) : undefined
   if (method === RETURNED_MESSAGE_METHOD) {
-    if (actors.get(key)?.id === args[0]) return gate.hold(ctx, queueKeyForReturnedMessages(key))
+    if (actors.get(key)?.id === args[0]) return gate.hold(ctx, queueKeyForUnhandledMessages(key))
     ;[, method, ...args] = args as [string, string, ...unknown[]]
   }
   if (gate.tryAppendToKeyOverflow(ctx, key)) return undefined

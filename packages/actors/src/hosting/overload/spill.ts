@@ -7,7 +7,7 @@ import type { From } from '../../core/actors/ask.ts'
 import type { Parcel } from '../../core/frames/frame.ts'
 import { ASKED, PARCEL } from '../../core/frames/message.ts'
 import { slotOf } from '../../core/groups/key-slot.ts'
-import { PackedQueue } from '../../core/packed-queue.ts'
+import { OffHeapQueue } from '../../core/packed-queue.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Mailbox, TakenMessage } from '../../core/turns/queues/mailbox.ts'
 
@@ -22,7 +22,7 @@ export class SpillQueue {
   readonly #queueFor: (head: number) => Mailbox
   readonly #countByKeyBucket = new Uint32Array(KEY_HASH_BUCKETS)
   /** For each message in the overflow queue: the hash bucket of its key. */
-  readonly #keyBucketPerMessage: PackedQueue<never>
+  readonly #keyBucketPerMessage: OffHeapQueue<never>
   /** The messages that have gone back to the router, and so are older than all that are still in the overflow queue. */
   readonly #messagesRequeuedAtRouter = new WeakSet<object>()
 
@@ -31,7 +31,7 @@ export class SpillQueue {
     this.#cell = cell
     this.#queueFor = queueFor
     this.messages = cell.core.newMailbox()
-    this.#keyBucketPerMessage = new PackedQueue(cell.core.platform.budget)
+    this.#keyBucketPerMessage = new OffHeapQueue(cell.core.platform.budget)
   }
 
   /** True if the overflow queue may hold an older message for this key, which `message` must not overtake. */

@@ -20,12 +20,12 @@ import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { type ActorId, InvalidCall, Refusal, type TroupeError, UnknownMethod } from '../../core/errors.ts'
 import type { Feed, FeedData } from '../../core/feeds/feed.ts'
 import { Settled } from '../../core/groups/settled.ts'
-import type { ReplayedGlobals } from '../../core/platform.ts'
+import type { DeterministicGlobals } from '../../core/platform.ts'
 import { unshareInitialState } from '../../core/turns/first-states.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
 import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
-import { type StateGettersAndPrototypes, restoreStateShape } from '../../core/actors/state-shape.ts'
+import { type StateGettersAndPrototypes, restoreGettersAndPrototypes } from '../../core/actors/state-shape.ts'
 import { initialStateFactoryOf, shapeOfState } from '../../core/turns/state-copy.ts'
 import { type FieldPath, formatPath, isRecord, setField, valueAt } from '../../core/values/fields.ts'
 import { objectsIn } from '../../core/values/objects-in.ts'
@@ -104,7 +104,7 @@ export class RecordedActor {
   readonly #recording: Recording
   /** True if the behavior, or one that it wraps, has the trait `grantsLeases`. */
   readonly grantsLeases: boolean
-  readonly #globals: ReplayedGlobals | undefined
+  readonly #globals: DeterministicGlobals | undefined
   #stateStrings: StringHashes = new Map()
   readonly #addedFields = new AddedFields()
   #initArgumentSize: 'unknown' | 'small' | 'large' = 'unknown'
@@ -116,7 +116,7 @@ export class RecordedActor {
     this.#recording = new Recording(receiver(by).core, behavior as unknown as BehaviorValue, routed)
     this.grantsLeases = grantsLeases(this.#recording.cell.address.protocol)
     // The lock server uses no `Date` or `Math.random`, so a program that only takes locks keeps the original globals.
-    this.#globals = this.grantsLeases ? undefined : this.#recording.core.platform.replayedGlobals
+    this.#globals = this.grantsLeases ? undefined : this.#recording.core.platform.deterministicGlobals
     this.#globals?.install()
   }
   /** @internal */
@@ -297,7 +297,7 @@ export class RecordedActor {
     const recording = this.#recording
     const { core, cell } = recording
     if ('init' in wire) this.#setInit(wire.init)
-    cell.state = restoreStateShape(wire, () => this.#stateFrom(state, version), initialStateFactoryOf(cell))
+    cell.state = restoreGettersAndPrototypes(wire, () => this.#stateFrom(state, version), initialStateFactoryOf(cell))
     // Like `state()`, the hooks `upgrade` and `restore` may return part of a module constant, which must be copied.
     if (version < this.version || recording.behavior.restore !== undefined) unshareInitialState(cell)
     this.#findAddedFields(this.#createPlainInitialState, wire.deleted ?? [])

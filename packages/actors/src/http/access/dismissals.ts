@@ -4,7 +4,7 @@
 // - A request is dismissed only by a call that names its caller, and that came after its `identify` began.
 // - The dismissals form a list from older to newer. So one is garbage once no request that began before it is left.
 import type { Identity } from '../../api/identity.ts'
-import type { CallerPredicate, ListedCaller } from '../../core/cluster/dismissals.ts'
+import type { CallerPredicate, HttpCallerWithKey } from '../../core/cluster/dismissals.ts'
 import { Denied } from '../problem.ts'
 import { keyOf } from '../values.ts'
 import { shortKey } from './limits.ts'
@@ -32,7 +32,7 @@ export class Dismissals {
    * Lists the callers of these identity kinds for another node's `api.dismiss`. `visit` passes each known caller to its
    * argument. A request that began earlier, but whose caller is identified only later, counts as dismissed.
    */
-  async list(kinds: readonly string[], visit: (note: CallerPredicate) => Promise<void>): Promise<ListedCaller[]> {
+  async list(kinds: readonly string[], visit: (note: CallerPredicate) => Promise<void>): Promise<HttpCallerWithKey[]> {
     const callers = new Map<string, Identity>()
     const isOfKind: CallerPredicate = who => kinds.includes(who['~identity'])
     let test: CallerPredicate = who => {

@@ -104,7 +104,7 @@ export class GatedKey implements Entrant {
     const [mailbox, extra] = [cell.mailbox!, cell.extra!]
     const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
     mailbox.take(message)
-    extra.owed?.onTaken(mailbox)
+    extra.owed?.onMessageDequeued(mailbox)
     extra.endNotices?.taken(mailbox)
     admission.started()
     return message

@@ -4,7 +4,12 @@
 //
 // Invariant: nothing of this is in the stored text, so each release reads it.
 import { plainOptionsOf } from '../../core/actors/ref-options.ts'
-import { getterAt, getterPathsOf, type InitialStateFactory, restoreStateShape } from '../../core/actors/state-shape.ts'
+import {
+  getterAt,
+  getterPathsOf,
+  type InitialStateFactory,
+  restoreGettersAndPrototypes,
+} from '../../core/actors/state-shape.ts'
 import { StateCopyAnalysis } from '../../core/actors/state-survey.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { NotSendable } from '../../core/errors.ts'
@@ -37,7 +42,7 @@ export class StateTemplate {
   applyTo(state: unknown, newState: InitialStateFactory): unknown {
     if (this.#getterPaths.length + this.#nullPrototypePaths.length === 0) return state
     const bare = this.#nullPrototypePaths.map(path => valueAt(state, path)).filter(isRecord)
-    return restoreStateShape(
+    return restoreGettersAndPrototypes(
       { bare, ...(this.#getterPaths.length > 0 && { getters: this.#getterPaths }) },
       () => state,
       newState,

@@ -2,7 +2,7 @@
 // ordinary codec, such a result silently holds the later value, and only if both were written to the same buffer.
 //
 // Invariant: at most one borrowed result is valid on a thread, as all its codecs write into msgpackr's one buffer.
-import type { BorrowedEncoding } from '../../core/platform.ts'
+import type { BytesInScratchBuffer } from '../../core/platform.ts'
 import { Codec } from './codec.ts'
 import { MAX_KEPT_BYTES } from './tokens.ts'
 
@@ -10,32 +10,32 @@ import { MAX_KEPT_BYTES } from './tokens.ts'
 const INVALID_MSGPACK_FILL_BYTE = 0xc1
 
 export class CheckedCodec extends Codec {
-  override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): BorrowedEncoding {
+  override borrow(value: unknown, shares?: boolean, apart?: object[], isStored?: boolean): BytesInScratchBuffer {
     return guardAgainstUseAfterBufferReuse(super.borrow(value, shares, apart, isStored))
   }
-  override encodeIntoReusedBuffer(value: unknown, isStored?: boolean): BorrowedEncoding {
+  override encodeIntoReusedBuffer(value: unknown, isStored?: boolean): BytesInScratchBuffer {
     return guardAgainstUseAfterBufferReuse(super.encodeIntoReusedBuffer(value, isStored))
   }
-  override borrowShort(list: readonly unknown[]): BorrowedEncoding | undefined {
+  override borrowShort(list: readonly unknown[]): BytesInScratchBuffer | undefined {
     const short = super.borrowShort(list)
     return short && guardAgainstUseAfterBufferReuse(short)
   }
-  override packInto(value: object, target: Uint8Array, at: number): number | BorrowedEncoding {
+  override packInto(value: object, target: Uint8Array, at: number): number | BytesInScratchBuffer {
     const result = super.packInto(value, target, at)
     if (typeof result !== 'number') return guardAgainstUseAfterBufferReuse(result)
     currentEncoding?.expire()
     return result
   }
-  override transcode(bytes: Uint8Array, start: number, end: number): BorrowedEncoding {
+  override transcode(bytes: Uint8Array, start: number, end: number): BytesInScratchBuffer {
     return guardAgainstUseAfterBufferReuse(super.transcode(bytes, start, end))
   }
-  override transcodeFlat(bytes: Uint8Array, at: number): BorrowedEncoding {
+  override transcodeFlat(bytes: Uint8Array, at: number): BytesInScratchBuffer {
     return guardAgainstUseAfterBufferReuse(super.transcodeFlat(bytes, at))
   }
 }
 
 /** An encoded value that the next encoding invalidates. Reading `bytes` then throws, and earlier views hold garbage. */
-class EncodingValidUntilNextEncode implements BorrowedEncoding {
+class EncodingValidUntilNextEncode implements BytesInScratchBuffer {
   readonly start: number
   readonly end: number
   readonly sealed: number
@@ -43,7 +43,7 @@ class EncodingValidUntilNextEncode implements BorrowedEncoding {
   /** True if `bytes` is a private copy. A large value is not copied, as its buffer is never reused. */
   readonly #isCopy: boolean
 
-  constructor({ bytes, start, end, sealed = 0 }: BorrowedEncoding) {
+  constructor({ bytes, start, end, sealed = 0 }: BytesInScratchBuffer) {
     this.#isCopy = end - start <= MAX_KEPT_BYTES
     this.#bytes = this.#isCopy ? Buffer.from(bytes.subarray(start, end)) : bytes
     this.start = this.#isCopy ? 0 : start
@@ -64,7 +64,7 @@ class EncodingValidUntilNextEncode implements BorrowedEncoding {
 
 let currentEncoding: EncodingValidUntilNextEncode | undefined = undefined
 
-function guardAgainstUseAfterBufferReuse(borrowed: BorrowedEncoding): EncodingValidUntilNextEncode {
+function guardAgainstUseAfterBufferReuse(borrowed: BytesInScratchBuffer): EncodingValidUntilNextEncode {
   const loan = new EncodingValidUntilNextEncode(borrowed)
   currentEncoding?.expire()
   return (currentEncoding = loan)

@@ -8,7 +8,7 @@
 // - A test's fake may replace any of them. `install` then wraps the fake, and the test's restore removes that again.
 import type NodeCrypto from 'node:crypto'
 import { runningCode } from '../../core/actors/running-code.ts'
-import type { ReplayedGlobals, ReplayedValues } from '../../core/platform.ts'
+import type { DeterministicGlobals, DeterministicTimeAndRandom } from '../../core/platform.ts'
 import { syncPatchedBuiltinExports } from '../time/named-imports.ts'
 import { originalDateByWrapper } from '../time/outer-date.ts'
 import { asyncContext } from './async-context.ts'
@@ -42,7 +42,7 @@ const RANDOM_BYTE_FUNCTIONS = ['randomBytes', 'randomInt', 'randomFillSync'] as 
 const asyncContextHolder = { asyncContext }
 
 /** The repeatable time and random numbers that the workflow code now running synchronously gets from the globals. */
-let valuesOfSyncCall: ReplayedValues | undefined
+let valuesOfSyncCall: DeterministicTimeAndRandom | undefined
 /** How many workflow functions are running. At 0, reads of time and random numbers skip the async context lookup. */
 let runningWorkflowCount = 0
 /** Restores the global `Date`, after it has been replaced by a getter that gives workflows their recorded time. */
@@ -50,11 +50,11 @@ let restoreDate: (() => void) | undefined
 /** Maps each real or fake `Date` constructor to its wrapper, which gives workflows their recorded time. */
 const replayingDateByOriginalDate = new WeakMap<DateConstructor, DateConstructor>()
 
-function currentReplayedTimeAndRandom(): ReplayedValues | undefined {
+function currentReplayedTimeAndRandom(): DeterministicTimeAndRandom | undefined {
   return valuesOfSyncCall ?? (runningWorkflowCount === 0 ? undefined : runningCode(asyncContextHolder).replayed?.())
 }
 
-export const replayedGlobals: ReplayedGlobals = {
+export const deterministicGlobals: DeterministicGlobals = {
   install,
   during(values, run) {
     const outer = valuesOfSyncCall
@@ -133,7 +133,7 @@ function reportPromiseRacesToWorkflows(name: (typeof PROMISE_RACE_METHODS)[numbe
   const race = Reflect.get(Promise, name) as (entrants: Iterable<unknown>) => Promise<unknown>
   replace(Promise, name, function (this: PromiseConstructor, entrants: Iterable<unknown>) {
     const result = race.call(this, entrants)
-    if (runningWorkflowCount > 0) runningCode(asyncContextHolder).onRace?.(entrants, result)
+    if (runningWorkflowCount > 0) runningCode(asyncContextHolder).onPromiseRaceOrAny?.(entrants, result)
     return result
   })
 }

@@ -63,7 +63,7 @@ export class SimLane {
       this.#lastUser = Math.max(at, this.#lastUser, this.#lastSystem)
       this.user.push({ bytes: copy, words, at: this.#lastUser })
       this.#userBytes += length
-      this.budget?.addPackedBytes(length)
+      this.budget?.addOffHeapBytes(length)
     }
     return true
   }
@@ -92,7 +92,7 @@ export class SimLane {
     this.taken++
     if (queue !== this.user) return frame
     this.#userBytes -= frame.bytes.length
-    this.budget?.addPackedBytes(-frame.bytes.length)
+    this.budget?.addOffHeapBytes(-frame.bytes.length)
     return frame
   }
 

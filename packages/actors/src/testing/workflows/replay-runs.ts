@@ -12,7 +12,7 @@ import { readRows } from '../../persistent/state/row-reader.ts'
 import { asyncContext } from '../../runtime/threads/async-context.ts'
 import { afterMicrotasks } from '../../runtime/threads/microtasks.ts'
 import { onStrayRejection } from '../../runtime/threads/stray-rejections.ts'
-import { replayedGlobals } from '../../runtime/threads/replayed-globals.ts'
+import { deterministicGlobals } from '../../runtime/threads/replayed-globals.ts'
 import type { JsonText, ListedKey } from '../../store/contract.ts'
 import type { StoreDescription } from '../../store/description.ts'
 import { ReadOnlyStore, type StoreReads } from '../../store/sql/read-only.ts'
@@ -161,7 +161,7 @@ class Replayer {
       beganAt,
       firstBeganAt: state.firstBeganAt ?? beganAt,
       asyncContext,
-      replayedGlobals,
+      deterministicGlobals,
       seedAt: (moment: Moment) => seedOfMoment(state.seed ?? state.id, moment),
       isCancelled: () => state.isCancelled === true,
     }

@@ -34,7 +34,7 @@ export class UnheardSignals {
     this.#onSignalLost = onLost
   }
 
-  onRace(entrants: Iterable<unknown>, result: Promise<unknown>): void {
+  onPromiseRaceOrAny(entrants: Iterable<unknown>, result: Promise<unknown>): void {
     if (Array.isArray(entrants) && entrants.every(isTracked)) return
     const onDecided = (): void => void (this.#hasUntrackedPromiseRaceLosers = true)
     result.then(onDecided, onDecided)

@@ -5,7 +5,7 @@
 // - The call does not count as use of a key, or regular broadcasts would keep all keys in memory.
 import type { Context } from '@troupe/actors'
 import { isGone } from '@troupe/actors/hosting'
-import { fanOut, keyGate, queueKeyForReturnedMessages } from '@troupe/actors/internal'
+import { fanOut, keyGate, queueKeyForUnhandledMessages } from '@troupe/actors/internal'
 import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
 
 type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>
@@ -15,7 +15,7 @@ export function broadcastToActiveKeyActors(ctx: ShardContext, group: string, cal
   const { live } = ctx.state
   const gate = keyGate(ctx, group)
   const waking = [...gate.keysWithParkedMessages()].filter(
-    key => !live.has(key) && !key.endsWith(queueKeyForReturnedMessages('')),
+    key => !live.has(key) && !key.endsWith(queueKeyForUnhandledMessages('')),
   )
   const actorOf = (key: string): UntypedRef | undefined => {
     const actor = gate.hasMessagesInOverflowQueue ? undefined : live.get(key)

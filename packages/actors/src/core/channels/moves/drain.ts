@@ -108,7 +108,7 @@ async function moveHome(channels: Channels, entry: ChannelEntry): Promise<void> 
   // The actors that have just moved have registered last.
   const targets = targetsOf(core, home.peers!.all.toReversed()).filter(canTake)
   if (targets.length === 0) throw new Error('no other node hosts actors')
-  home.chan.requestHeapBuffer('leaving')
+  home.chan.requestBufferMoveToHeap('leaving')
   const packing = pack(home, entry, Infinity)
   if (packing === undefined) throw new Error('one of its values cannot be sent')
   const proxy = new Proxy(channels, entry)

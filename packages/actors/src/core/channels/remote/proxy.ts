@@ -17,7 +17,7 @@ import type { Chan, ChannelOverflow } from '../channel.ts'
 import type { Port } from '../ring/port.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { valueUnreachableError } from '../errors.ts'
-import { takePreviewedValue } from '../preview.ts'
+import { takeValueFromSharedCopy } from '../preview.ts'
 import { CAN_RECEIVE, CAN_SEND, NOTHING } from '../way.ts'
 import { RemoteReadiness } from './readiness.ts'
 import { SendSlots } from './send-slots.ts'
@@ -213,7 +213,7 @@ export class Proxy extends TimerNode {
   /** Takes a value for `tryReceive`, or returns NOTHING. Throws if the owning thread may have one out of reach. */
   poll(chan: Chan): HeldValue {
     this.slots.findGauge()?.notePollingPeer()
-    if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takePreviewedValue(chan)
+    if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takeValueFromSharedCopy(chan)
     if (this.readiness?.isReportedReady(CAN_RECEIVE) !== true) return NOTHING
     // The channel's owner does not report that a value has been taken, so forget its last report and await a new one.
     this.readiness.reset()

@@ -36,7 +36,7 @@ export class RemoteChannelAccess implements ChannelAccess<Wait> {
     chan.checkOpen(call)
     if (chan.way !== this) return chan.way.offer(value, call, owner)
     if (owner !== undefined) recordSentTo(chan.core.channels, owner, proxy.key)
-    if (typeof value === 'object' ? putWithoutNestedTransfers(proxy, value, isTry) : proxy.put(value, isTry))
+    if (typeof value === 'object' ? sendRefusingNestedTransfers(proxy, value, isTry) : proxy.put(value, isTry))
       return true
     chan.checkOpen(call) // the gauge may have shown a close
     return false
@@ -67,6 +67,6 @@ export class RemoteChannelAccess implements ChannelAccess<Wait> {
 }
 
 /** Sends a value to a remote channel. Like a local send, it refuses a `moved` buffer nested inside the value. */
-function putWithoutNestedTransfers(proxy: Proxy, value: unknown, isTry: boolean): boolean {
+function sendRefusingNestedTransfers(proxy: Proxy, value: unknown, isTry: boolean): boolean {
   return refusingMoved(WHOLE_VALUE_ONLY, () => proxy.put(value, isTry))
 }

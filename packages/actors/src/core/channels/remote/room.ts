@@ -11,7 +11,7 @@ import { PUT_BY_GAUGE, REVOKE, ROOM } from '../../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { Gauge, wrapped } from '../ring/gauge.ts'
 import { RingControl } from '../ring-control.ts'
-import { ChannelValuePreview } from '../preview.ts'
+import { NextValuesForTryReceive } from '../preview.ts'
 import type { Home } from '../home.ts'
 import type { ChannelPeer } from './peers.ts'
 import { MAX_ROOM, wrappedTries } from './send-slots.ts'
@@ -21,7 +21,7 @@ import { MAX_ROOM, wrappedTries } from './send-slots.ts'
  * (Room) and its buffer moved to shared memory (RingControl).
  */
 export function equip(home: Home, known?: number): void {
-  if (home.core.platform.ringMemory !== undefined) home.preview = new ChannelValuePreview(home)
+  if (home.core.platform.ringMemory !== undefined) home.preview = new NextValuesForTryReceive(home)
   if (home.capacity === 0 || home.overflow !== 'wait') return
   home.room = new Room(home, known)
   if (home.room.gauge !== undefined && home.core.platform.ringMemory !== undefined)

@@ -100,7 +100,7 @@ export class Arena {
   }
 
   /** Allocates shared memory in the name of the thread that allocated the address `beside`. Any thread can free it. */
-  allocateSlabRun(bytes: number, beside: number): number {
+  allocateConsecutiveSlabs(bytes: number, beside: number): number {
     return (
       this.#takeConsecutiveSlabs(bytes, Atomics.load(this.words, OWNERS + (beside >> this.#slabShift))) <<
       this.#slabShift

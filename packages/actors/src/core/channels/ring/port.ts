@@ -151,7 +151,7 @@ export class Port implements ChannelAccess<Wait> {
   #hasRoom(reserved: number, call: SendMethodName, takers?: Takers): boolean {
     const room = this.#chan.way === this ? this.ring.room(reserved, takers) : 'blocked'
     if (room === 'closed') throw closedError(this.#chan.id, call)
-    if (room === 'sealed') this.#chan.requestHeapBuffer('sealed')
+    if (room === 'sealed') this.#chan.requestBufferMoveToHeap('sealed')
     return room === 'ok'
   }
   #push(scratch: Scratch, reserved: number, takers?: Takers): RingOutcome {
@@ -171,7 +171,7 @@ export class Port implements ChannelAccess<Wait> {
   }
   #afterPush(outcome: RingOutcome): void {
     if (this.#chan.way !== this) return
-    if (outcome === 'sealed') this.#chan.requestHeapBuffer('sealed')
+    if (outcome === 'sealed') this.#chan.requestBufferMoveToHeap('sealed')
     else if (this.#seats.mayNeedWaking(RECEIVERS)) this.#wake(this.#receivers, false)
     if (this.#sendsUntilCheck <= 0) this.#checkSenderPlacement()
   }
@@ -194,7 +194,7 @@ export class Port implements ChannelAccess<Wait> {
     if (isPoll && chan.way === this && chan.proxy !== undefined) this.#notePoll()
     const scratch = this.#rings.incoming
     const outcome = chan.way === this ? this.ring.pop(scratch, reserved) : 'blocked'
-    if (outcome === 'sealed') chan.requestHeapBuffer('sealed')
+    if (outcome === 'sealed') chan.requestBufferMoveToHeap('sealed')
     if (outcome === 'closed') return DRAINED
     if (outcome !== 'ok') return chan.way.kind === 'local' ? chan.way.get(isTry, isPoll) : NOTHING
     if (this.ring.receivedInARow === 1) this.#noteReceiver()
@@ -265,13 +265,13 @@ export class Port implements ChannelAccess<Wait> {
     if (!this.#isAttached()) return 0
     if (isTry) return this.#seats.waiters(side) + remoteWaits
     if (queue.first !== undefined || remoteWaits > 0 || queue.held !== undefined) return Infinity
-    return this.#reservedForEarlierWaiters(side, undefined)
+    return this.#slotsReservedForEarlierWaiters(side, undefined)
   }
   /**
    * Counts the buffer slots kept for earlier waiters. Unresponsive threads never get all, or they would block others.
    */
-  #reservedForEarlierWaiters(side: Side, arrival: number | undefined): number {
-    const reserved = this.#seats.countReservedForOlderWaiters(side, arrival, this.#core.platform.now())
+  #slotsReservedForEarlierWaiters(side: Side, arrival: number | undefined): number {
+    const reserved = this.#seats.countSlotsKeptForOlderWaiters(side, arrival, this.#core.platform.now())
     return reserved === Infinity ? reserved : Math.min(reserved, this.#chan.capacity >> 1)
   }
   #noteTry(queue: PortQueue): void {
@@ -292,7 +292,7 @@ export class Port implements ChannelAccess<Wait> {
     // So do the waiting sends of other threads, which only the home can admit before it closes.
     const mayClose = this.#isAttached() && (this.#seats.parkedThreads(SENDERS) === 0 || this.ring.room(0) !== 'ok')
     const outcome = mayClose ? this.ring.close() : 'sealed'
-    if (outcome === 'sealed') this.#chan.requestHeapBuffer(mayClose ? 'sealed' : 'order')
+    if (outcome === 'sealed') this.#chan.requestBufferMoveToHeap(mayClose ? 'sealed' : 'order')
     if (outcome === 'ok') this.settleBoth()
     else if (outcome === 'sealed' || !mayBeClosed) this.#chan.accessViaOwnerThread().close(mayBeClosed)
   }
@@ -400,11 +400,11 @@ export class Port implements ChannelAccess<Wait> {
     let obstacle: Obstacle = 'none'
     for (let waiter = queue.first; waiter !== undefined && this.#isAttached();) {
       const hasRivals = yieldsToSeniors && this.#seats.parkedThreads(side) > 1
-      const reserved = hasRivals ? this.#reservedForEarlierWaiters(side, waiter.arrival) : 0
+      const reserved = hasRivals ? this.#slotsReservedForEarlierWaiters(side, waiter.arrival) : 0
       if (reserved === Infinity) return 'behind'
       const outcome = side === SENDERS ? this.#admit(queue, waiter, reserved) : this.#deliver(queue, waiter)
       if (outcome === 'blocked') return obstacle === 'none' ? 'behind' : obstacle
-      if (outcome === 'sealed') this.#chan.requestHeapBuffer('sealed')
+      if (outcome === 'sealed') this.#chan.requestBufferMoveToHeap('sealed')
       if (outcome === 'claimed') obstacle = outcome
       waiter = outcome === 'claimed' ? waiter.next : queue.first
     }
@@ -522,7 +522,7 @@ export class Port implements ChannelAccess<Wait> {
 
   /** Handles WAKE. */
   onWake(isBurst: boolean): void {
-    if (this.ring.state === 'sealed') return this.#chan.requestHeapBuffer('sealed')
+    if (this.ring.state === 'sealed') return this.#chan.requestBufferMoveToHeap('sealed')
     this.#answer(this.#senders, isBurst)
     this.#answer(this.#receivers, isBurst)
     if (this.#senders.hasTried) this.#checkSenderPlacement()
@@ -539,7 +539,7 @@ export class Port implements ChannelAccess<Wait> {
     // A thread that is always late could be overtaken for ever. The home serves its waiter without it.
     if ((first.missedTurnMs += waitedMs) < MAX_WAITER_STARVATION_MS) return
     first.wasOvertaken = true
-    this.#chan.requestHeapBuffer('overtaken')
+    this.#chan.requestBufferMoveToHeap('overtaken')
   }
   #checkBy(time: number): void {
     if (time === Infinity || !this.#isAttached()) return

@@ -53,7 +53,7 @@ const SEGMENT_GROWTH_FACTOR = 4
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */
 const TAG_BITS = 2
 /** The share of the shared memory that one channel value may take. A larger value goes through the owner's heap. */
-const MAX_ARENA_SHARE_PER_VALUE = 1 / 16
+const MAX_MEMORY_FRACTION_PER_VALUE = 1 / 16
 /** Up to this many bytes, a loop copies faster than a call. */
 const MAX_LOOP_COPY_BYTES = 96
 
@@ -135,7 +135,7 @@ export class Ring {
     this.#words = arena.words
     this.#at = address >> 2
     this.#capacity = capacity
-    this.#maxValueBytes = arena.bytes.length * MAX_ARENA_SHARE_PER_VALUE - 4
+    this.#maxValueBytes = arena.bytes.length * MAX_MEMORY_FRACTION_PER_VALUE - 4
     this.#firstSegment = this.#headSegment = this.#tailSegment = new Segment(arena, address, 0)
   }
   /** Allocates a ring in shared memory. Returns undefined if the arena has no room for it. */
@@ -160,7 +160,7 @@ export class Ring {
   }
 
   /** Loads a position's cell into `halves`. Returns 0 if it is filled, more if it is not yet, and less if it is reused. */
-  #loadCell({ firstCell, size, base }: Segment, position: number): number {
+  #loadRingBufferSlot({ firstCell, size, base }: Segment, position: number): number {
     cell[0] = Atomics.load(this.#arena.longWords, firstCell + (((position - base) >> 1) & (size - 1)))
     return (position - base + STEP - halves[STAMP]!) | 0
   }
@@ -176,7 +176,11 @@ export class Ring {
     const back = this.#tailSegment
     // A sender starts where it has stopped, and looks at TAIL only if the others are far ahead.
     let tail = this.#sent.count > 0 ? this.#tail : (back.base + Atomics.load(this.#words, back.at + TAIL)) | 0
-    for (let lag = this.#loadCell(back, tail), steps = 1; lag <= 0; lag = this.#loadCell(back, tail), steps++) {
+    for (
+      let lag = this.#loadRingBufferSlot(back, tail), steps = 1;
+      lag <= 0;
+      lag = this.#loadRingBufferSlot(back, tail), steps++
+    ) {
       tail = lag === 0 ? (tail + STEP) | 0 : this.#head()
       if (steps !== CELLS_PER_LINE / 2) continue
       const shared = (back.base + Atomics.load(this.#words, back.at + TAIL)) | 0
@@ -203,7 +207,7 @@ export class Ring {
     if (Atomics.load(this.#words, at + NEXT) === 0) {
       const nextSize = 2 ** log2(Math.min(SEGMENT_GROWTH_FACTOR * size, this.#capacity))
       const bytes = HEADER_BYTES + 8 * nextSize
-      const next = this.#arena.allocateSlabRun(bytes, this.address)
+      const next = this.#arena.allocateConsecutiveSlabs(bytes, this.address)
       if (next === 0) return false
       Segment.clear(this.#arena, next, next + HEADER_BYTES, nextSize)
       if (Atomics.compareExchange(this.#words, at + NEXT, 0, next) !== 0) this.#arena.freeSlabRun(next, bytes)
@@ -325,7 +329,7 @@ export class Ring {
       const word = Atomics.load(this.#words, front.at + HEAD)
       if ((word & FROZEN) !== 0) return 'sealed'
       const head = (front.base + word) | 0
-      const lag = this.#loadCell(front, head)
+      const lag = this.#loadRingBufferSlot(front, head)
       if (lag > 0) {
         if ((halves[CONTENT]! & HAS_NEXT_SEGMENT) === 0)
           return outcomeOf(halves[CONTENT]! & SEGMENT_END_FLAGS, 'blocked')
@@ -375,7 +379,7 @@ export class Ring {
       position = (position + STEP) | 0
     ) {
       if (position === segment.next?.base) segment = segment.next
-      this.#loadCell(segment, position)
+      this.#loadRingBufferSlot(segment, position)
       this.#read(halves[CONTENT]! & ~SEGMENT_END_FLAGS, into)
       take()
     }

@@ -224,7 +224,7 @@ export class Rings {
       const { known: chan, ringHold } = entry
       const dropped = ringHold?.seats.home === thread ? this.#abandon(ringHold) : 0
       if (!phase.isStoppingAll) for (let left = dropped; left > 0; left--) chan?.dropped('lost')
-      chan?.requestHeapBuffer('threadEnded')
+      chan?.requestBufferMoveToHeap('threadEnded')
       chan?.home?.ringControl?.stopAwaiting(thread)
       this.retireHoldOf(entry)
     }

@@ -32,7 +32,7 @@ const HOME = 7
 const LAST_RECEIVER = 8
 const RECEIVER_CHANGES = 9
 /** The offset of two words that identify the waiting `select` whose value is on offer: its index + 1 comes first. */
-const SELECT_CLAIM_OFFSET = 10
+const WAITING_SELECT_ID_OFFSET = 10
 const HEADER_WORDS = 16
 
 // The words of a seat.
@@ -113,12 +113,12 @@ export class Seats {
     Atomics.store(this.#words, this.#at + RECEIVER_CHANGES, 0)
   }
   get claim(): readonly [at: number, word: number] | undefined {
-    const at = Atomics.load(this.#words, this.#at + SELECT_CLAIM_OFFSET) - 1
-    return at < 0 ? undefined : [at, Atomics.load(this.#words, this.#at + SELECT_CLAIM_OFFSET + 1)]
+    const at = Atomics.load(this.#words, this.#at + WAITING_SELECT_ID_OFFSET) - 1
+    return at < 0 ? undefined : [at, Atomics.load(this.#words, this.#at + WAITING_SELECT_ID_OFFSET + 1)]
   }
-  setSelectClaim(at: number, word: number): void {
-    Atomics.store(this.#words, this.#at + SELECT_CLAIM_OFFSET, at + 1)
-    Atomics.store(this.#words, this.#at + SELECT_CLAIM_OFFSET + 1, word)
+  setWaitingSelectId(at: number, word: number): void {
+    Atomics.store(this.#words, this.#at + WAITING_SELECT_ID_OFFSET, at + 1)
+    Atomics.store(this.#words, this.#at + WAITING_SELECT_ID_OFFSET + 1, word)
   }
 
   // ── who has a seat ──────────────────────────────────────────────────────────────────────────────────────────
@@ -251,7 +251,7 @@ export class Seats {
    * How many values or slots to leave to other threads' long-waiting operations from before `arrival` (default: now).
    * All, until those threads fail to react to a wake-up. Each such thread then keeps one slot, but no value.
    */
-  countReservedForOlderWaiters(side: Side, arrival: number | undefined, now: number): number {
+  countSlotsKeptForOlderWaiters(side: Side, arrival: number | undefined, now: number): number {
     const words = this.#words
     let overdue = 0
     for (let seat = this.#at + HEADER_WORDS, end = this.#end(); seat < end; seat += SEAT_WORDS) {

@@ -127,11 +127,11 @@ export class CancellableAsk extends TimerNode implements Asker {
   reply(value: unknown, from: Address, method: string): void {
     this.release()
     if (this.#takenChannelValues.length > 0)
-      this.cell.core.cancellations.rememberChannelValuesInReply(this.key, this.#findTakenValuesInReply(value))
+      this.cell.core.cancellations.rememberChannelValuesInReply(this.key, this.#findChannelValuesInReply(value))
     this.#caller.reply(value, from, method)
   }
   /** Finds the turn's received channel values in its reply. Empty if one is missing, or the turn used `ctx.shield`. */
-  #findTakenValuesInReply(reply: unknown): ChannelValueInReply[] {
+  #findChannelValuesInReply(reply: unknown): ChannelValueInReply[] {
     if (this.#hasSentSinceReceive || this.#turn!.shields !== undefined) return []
     const fields = Array.isArray(reply) || isRecord(reply) ? Object.entries(reply) : []
     const fieldOf = new Map<unknown, string | undefined>(fields.map(([field, value]) => [value, field])).set(
@@ -172,10 +172,10 @@ export class CancellableAsk extends TimerNode implements Asker {
     this.#onEnded?.()
   }
   /** Watches a channel receive or select of a cancellable turn, to record the value that it takes. */
-  noteReceive(result: Promise<object>, cases: object): void {
+  trackChannelReceive(result: Promise<object>, cases: object): void {
     const end = (got?: { case?: string; done?: true; value?: unknown }): void => {
       const chan = got && (cases as Record<string, { chan: SourceChannel } | undefined>)[got.case!]?.chan
-      if (chan !== undefined && 'done' in got!) this.recordTakenValue(chan, got)
+      if (chan !== undefined && 'done' in got!) this.recordReceivedChannelValue(chan, got)
       if (this.#pendingReceive === receiving) this.#pendingReceive = undefined
     }
     const receiving = (this.#pendingReceive = result.then(end, () => end()))
@@ -187,11 +187,11 @@ export class CancellableAsk extends TimerNode implements Asker {
     // Another thread may already have completed the pending receive, so wait for its result.
     return Promise.resolve(this.#pendingReceive).then(() => this.#takenChannelValues.length > 0 && ended)
   }
-  recordTakenValue(chan: SourceChannel, { done, value }: { done?: true | undefined; value?: unknown }): void {
+  recordReceivedChannelValue(chan: SourceChannel, { done, value }: { done?: true | undefined; value?: unknown }): void {
     if (done !== true) this.#takenChannelValues.push({ chan, value })
   }
   /** Called for each tell, ask or channel send of the cancellable turn, which may pass a received value on. */
-  noteSend(): void {
+  noteTurnSentMessageOrValue(): void {
     this.#hasSentSinceReceive = this.#takenChannelValues.length > 0
   }
   disownWork(): void {
@@ -224,6 +224,6 @@ export class CancellableAsk extends TimerNode implements Asker {
       this.scope.cancel(ofWaits)
     }
     // Abort listeners must run as code of the cancelled turn, not of the canceller, so their waits are refused too.
-    runAs(this.cell.core.platform, { cancellation: this, isAbortListener: true }, () => this.#context?.abort(reason))
+    runAs(this.cell.core.platform, { cancellation: this, isInAbortListener: true }, () => this.#context?.abort(reason))
   }
 }

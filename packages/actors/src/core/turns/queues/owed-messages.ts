@@ -37,7 +37,7 @@ export function isBusy(cell: Cell): boolean {
   const hasWork =
     queueLengthsOf(cell).some(count => count > 0) ||
     (cell.status !== 'waiting' && openTurns(cell).some(turn => !isTimerOrWatchTurn(turn))) ||
-    countHeldMessages(cell) > 0 ||
+    countUnforwardedMessages(cell) > 0 ||
     Boolean(cell.extra?.supervisor?.queuedJobs.length) ||
     cell.extra?.transactions?.isStored === false ||
     cell.extra?.senderFence?.isHolding === true ||
@@ -68,10 +68,10 @@ const queueLengthsOf = (cell: Cell): number[] =>
 
 /** Returns how many messages are queued at these actors in total. */
 export const countWaitingMessages = (cells: readonly Cell[]): number =>
-  cells.reduce((sum, cell) => queueLengthsOf(cell).reduce((a, b) => a + b, sum + countHeldMessages(cell)), 0)
+  cells.reduce((sum, cell) => queueLengthsOf(cell).reduce((a, b) => a + b, sum + countUnforwardedMessages(cell)), 0)
 
 /** Returns how many messages a router has taken from its mailbox, and not yet forwarded. */
-function countHeldMessages(cell: Cell): number {
+function countUnforwardedMessages(cell: Cell): number {
   const { extra, address, state, status } = cell
   const count = isRouter(cell) && status === 'running' ? traitsOf(address.protocol)?.heldTells : undefined
   return (extra?.parked?.count ?? 0) + (count?.(state as never) ?? 0)
@@ -82,8 +82,8 @@ export class MailboxDrain {
   /** For each of the actor's four queues: how many of its oldest messages must be handled before the actor stops. */
   #remainingPerQueue = [0, 0, 0, 0]
   /** How many held-back messages a router must forward before it stops, and how many it held at the last check. */
-  #remainingHeldByRouter = 0
-  #heldAtLastCheck = 0
+  #messagesLeftToForward = 0
+  #unforwardedCountAtLastCheck = 0
   /** A stop waits for the turns whose serial numbers are above `#firstTurnSerial`, up to `#lastTurnSerial`. */
   #firstTurnSerial = 0
   #lastTurnSerial = 0
@@ -105,13 +105,13 @@ export class MailboxDrain {
     const cell = this.#cell
     this.#remainingPerQueue = queueLengthsOf(cell)
     this.#firstTurnSerial = this.#lastTurnSerial = cell.turns
-    this.#remainingHeldByRouter = this.#heldAtLastCheck = countHeldMessages(cell)
+    this.#messagesLeftToForward = this.#unforwardedCountAtLastCheck = countUnforwardedMessages(cell)
     await this.#waitUntil(
       () => this.#countRemainingQueued(4) === 0 && !openTurns(cell).some(turn => this.#mustWaitForTurn(turn)),
     )
     // A router may have taken messages from its mailbox only to hold them back, so the stop must wait for those too.
-    this.#remainingHeldByRouter = this.#heldAtLastCheck = countHeldMessages(cell)
-    await this.#waitUntil(() => this.#countRemainingHeld() === 0)
+    this.#messagesLeftToForward = this.#unforwardedCountAtLastCheck = countUnforwardedMessages(cell)
+    await this.#waitUntil(() => this.#countMessagesLeftToForward() === 0)
     for (const job of cell.extra!.supervisor?.queuedJobs ?? []) {
       await this.#waitUntil(() => job.data.outcome !== undefined)
       this.#recordProgress()
@@ -149,7 +149,7 @@ export class MailboxDrain {
     this.#nextChange?.resolve()
     this.#nextChange = undefined
   }
-  onTaken(queue: Mailbox): void {
+  onMessageDequeued(queue: Mailbox): void {
     const at = queuesOf(this.#cell).indexOf(queue)
     if (this.#remainingPerQueue[at] === 0) return
     this.#remainingPerQueue[at]!--
@@ -170,7 +170,7 @@ export class MailboxDrain {
     const cell = this.#cell
     if (hasStoppedOrMoved(cell)) return this.#unhandledAtStop ?? 0
     let count =
-      this.#countRemainingQueued(2) + this.#countRemainingHeld() + openTurns(cell).filter(isUnroutedTell).length
+      this.#countRemainingQueued(2) + this.#countMessagesLeftToForward() + openTurns(cell).filter(isUnroutedTell).length
     const isExpired = (ask: Asker): boolean => ask.settled || ask.until <= cell.core.platform.now()
     for (const [at, queue] of queuesOf(cell).slice(0, 2).entries()) {
       if (!queue?.asks) continue
@@ -191,12 +191,12 @@ export class MailboxDrain {
     return this.#remainingPerQueue.slice(0, queues).reduce((sum, count) => sum + count)
   }
   /** Counts the messages that a stop waits for and that a router still holds back. It forwards the oldest first. */
-  #countRemainingHeld(): number {
-    const held = countHeldMessages(this.#cell)
-    const passed = Math.min(this.#remainingHeldByRouter, Math.max(0, this.#heldAtLastCheck - held))
-    this.#heldAtLastCheck = held
+  #countMessagesLeftToForward(): number {
+    const held = countUnforwardedMessages(this.#cell)
+    const passed = Math.min(this.#messagesLeftToForward, Math.max(0, this.#unforwardedCountAtLastCheck - held))
+    this.#unforwardedCountAtLastCheck = held
     if (passed > 0) this.#recordProgress()
-    return (this.#remainingHeldByRouter -= passed)
+    return (this.#messagesLeftToForward -= passed)
   }
   #mustWaitForTurn(turn: Turn): boolean {
     return turn.serial <= this.#lastTurnSerial && (turn.serial > this.#firstTurnSerial || isUnroutedTell(turn))

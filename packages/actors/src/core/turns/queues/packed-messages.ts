@@ -10,8 +10,8 @@ import { free, MIN_FREED_BYTES, release } from '../../buffers.ts'
 import { Parcel } from '../../frames/frame.ts'
 import { MANY_ARGUMENTS, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../../frames/message.ts'
 import type { MessageBudget } from '../../message-budget.ts'
-import { PackedQueue, type PackedRecord } from '../../packed-queue.ts'
-import { type BorrowedEncoding, type FrameCodec, type Packed, SHARES } from '../../platform.ts'
+import { OffHeapQueue, type OffHeapQueueRecord } from '../../packed-queue.ts'
+import { type BytesInScratchBuffer, type FrameCodec, type Packed, SHARES } from '../../platform.ts'
 import { objectsIn } from '../../values/objects-in.ts'
 import { serializerKey } from '../../values/sendable.ts'
 
@@ -20,13 +20,13 @@ export interface MailboxCodecProvider {
   readonly codec: Pick<FrameCodec, 'borrow' | 'borrowShort' | 'writeFlat' | 'readFlat'>
 }
 
-const MAX_PACKED_MESSAGE_BYTES = 2 ** 28
+const MAX_SERIALIZED_MESSAGE_BYTES = 2 ** 28
 const ARGUMENT_FLAGS_MASK = ONE_ARGUMENT | MANY_ARGUMENTS
 
 /** A scratch buffer for encoding an object of primitives, which is the commonest argument and the fastest to encode. */
 const flatRecordScratch: Packed = { bytes: new Uint8Array(64 * 1024), start: 0, end: 0 }
 
-class UnpackedMessage {
+class OnHeapMessage {
   readonly head: number
   readonly from: From
   readonly argument: unknown
@@ -39,17 +39,17 @@ class UnpackedMessage {
   }
 }
 
-export class PackedMessages {
+export class SerializedMessageQueue {
   /**
    * The queued messages. Each record's object is the sender, or the whole message if it is not serialized. Its tag is
    * the message's header, which lacks the PARCEL flag if the argument is an object of primitives.
    */
-  readonly #queue: PackedQueue<From | UnpackedMessage>
+  readonly #queue: OffHeapQueue<From | OnHeapMessage>
   readonly #budget: MessageBudget
   readonly #packer: MailboxCodecProvider
 
   constructor(budget: MessageBudget, packer: MailboxCodecProvider) {
-    this.#queue = new PackedQueue(budget)
+    this.#queue = new OffHeapQueue(budget)
     this.#budget = budget
     this.#packer = packer
   }
@@ -67,17 +67,17 @@ export class PackedMessages {
       flatRecordScratch.end = this.#packer.codec.writeFlat(argument, flatRecordScratch.bytes, 0)
       if (flatRecordScratch.end >= 0) return queue.push(flatRecordScratch, from, head | UNBOUND, bytes)
     }
-    const body = bytes < MAX_PACKED_MESSAGE_BYTES ? this.#encode(head, argument) : undefined
+    const body = bytes < MAX_SERIALIZED_MESSAGE_BYTES ? this.#encode(head, argument) : undefined
     // A message that refers to `shared` bytes stays unserialized, as only its argument keeps those bytes alive.
     if (body === undefined || body.bytes[body.start] === SHARES) {
       this.#budget.addHeapBytes(bytes)
-      return queue.push(undefined, new UnpackedMessage(head, from, argument, bytes))
+      return queue.push(undefined, new OnHeapMessage(head, from, argument, bytes))
     }
     queue.push(body, from, (head | PARCEL) & ~UNBOUND, bytes)
     if (body instanceof Parcel && body.ownsBytes) free(body.bytes)
     else if (body !== argument && body.end - body.start >= MIN_FREED_BYTES) release(body.bytes)
   }
-  #encode(head: number, argument: unknown): BorrowedEncoding | undefined {
+  #encode(head: number, argument: unknown): BytesInScratchBuffer | undefined {
     if ((head & PARCEL) !== 0) return argument as Parcel
     if ((head & TIMED) !== 0) return undefined
     const { codec } = this.#packer
@@ -91,23 +91,18 @@ export class PackedMessages {
   }
 
   /** Removes and returns the oldest serialized message. The queue must not be empty. */
-  shift(): UnpackedMessage {
+  shift(): OnHeapMessage {
     const record = this.#queue.shift()
-    if (record.object instanceof UnpackedMessage) this.#budget.addHeapBytes(-record.object.bytes)
+    if (record.object instanceof OnHeapMessage) this.#budget.addHeapBytes(-record.object.bytes)
     return this.#messageOf(record)
   }
-  *[Symbol.iterator](): Generator<UnpackedMessage> {
+  *[Symbol.iterator](): Generator<OnHeapMessage> {
     for (const record of this.#queue) yield this.#messageOf(record)
   }
-  #messageOf({ tag: head, size, object, bytes, start, end }: PackedRecord<From | UnpackedMessage>): UnpackedMessage {
-    if (object instanceof UnpackedMessage) return object
-    if ((head & PARCEL) !== 0) return new UnpackedMessage(head, object, new Parcel(bytes, start, end), size)
-    return new UnpackedMessage(
-      head,
-      object,
-      end === start ? undefined : this.#packer.codec.readFlat(bytes, start),
-      size,
-    )
+  #messageOf({ tag: head, size, object, bytes, start, end }: OffHeapQueueRecord<From | OnHeapMessage>): OnHeapMessage {
+    if (object instanceof OnHeapMessage) return object
+    if ((head & PARCEL) !== 0) return new OnHeapMessage(head, object, new Parcel(bytes, start, end), size)
+    return new OnHeapMessage(head, object, end === start ? undefined : this.#packer.codec.readFlat(bytes, start), size)
   }
 }
 

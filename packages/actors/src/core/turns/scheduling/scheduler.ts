@@ -128,7 +128,7 @@ export class Scheduler {
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
   /** Calls `send`, and schedules the actors that its messages wake ahead of all other runnable actors. */
-  runWithWakePriority(send: () => void): void {
+  sendAndScheduleReceiversFirst(send: () => void): void {
     const { count } = this.#queue
     send()
     for (let woken = this.#queue.count - count; woken > 0; woken--) this.#queue.rotate()

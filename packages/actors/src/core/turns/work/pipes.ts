@@ -13,7 +13,7 @@ export interface Pipe {
   /** The name of the handler to call with the result. */
   readonly method: string
   /** True if the actor that called `ctx.pipe` ended after a timeout, so the result goes to its key's next actor. */
-  isRedirectedToKey?: boolean
+  isResultForSuccessorActor?: boolean
 }
 /** A pending `ctx.pipe` (a promise whose result goes to a handler) as plain data, for an actor's move. */
 export type PipeData = [number: number, thread: ThreadNumber, method: string]
