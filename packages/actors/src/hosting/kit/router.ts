@@ -111,7 +111,7 @@ async function start(
     while (actors.length > 0) if ((await fetchKeys(ctx, actors.splice(-MAX_BATCH_KEYS))) !== 'done') isDone = false
     return isDone
   }
-  retry({ every: MOVE_ACTORS_TO_ROUTER_RETRY_MS, signal }, fetchAll).catch(() => {}) // the router has moved again, or has ended
+  retry({ every: MOVE_ACTORS_TO_ROUTER_RETRY_MS, signal }, fetchAll).catch(() => {}) // the router moved or has ended
 }
 function registerKeyActor(ctx: RouterContext, key: string, actor: Actor): void {
   ctx.state.actors.set(key, actor)
