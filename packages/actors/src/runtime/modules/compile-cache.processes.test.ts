@@ -37,9 +37,9 @@ test.each([undefined, 'own'])(
   own => {
     const module = JSON.stringify(new URL('./compile-cache.ts', import.meta.url).href)
     const program = `
-    const { compileCache, restoreCacheSetting } = await import(${module})
+    const { compileCache, restoreCompileCacheEnv } = await import(${module})
     process.env = compileCache().env
-    restoreCacheSetting()
+    restoreCompileCacheEnv()
     process.stdout.write(JSON.stringify(process.env))`
     const env = { TMPDIR: temporary, ...(own && { NODE_COMPILE_CACHE: own }) }
     const text = execFileSync(process.execPath, ['--input-type=module', '--eval', program], { cwd: temporary, env })
