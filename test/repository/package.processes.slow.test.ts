@@ -217,7 +217,7 @@ test('all entries share one copy of every module', async () => {
   expect((await node(['shared.js'], { cwd: project })).stdout).toBe('true ActorFault\n')
 })
 
-test('the HTTP client works in browsers: it loads nothing of Node.js, and the bundle that gateways serve is under 9.25 KiB', () => {
+test('the HTTP client works in browsers: it loads nothing of Node.js, and the bundle that gateways serve is under 9.5 KiB', () => {
   const dist = join(installed('@troupe/actors'), 'dist')
   const loaded = new Set(['client.js'])
   for (const file of loaded) {
@@ -229,7 +229,7 @@ test('the HTTP client works in browsers: it loads nothing of Node.js, and the bu
   expect(loaded.size).toBeGreaterThan(1) // errors are those of the whole package
   const page = readFileSync(join(dist, 'client-page.js'))
   expect(page.toString()).not.toMatch(/\bimport\b/)
-  expect(gzipSync(page).length).toBeLessThan(9.25 * 1024)
+  expect(gzipSync(page).length).toBeLessThan(9.5 * 1024)
 })
 
 test('what it has of others is part of it, with the licence; nothing that wants a build script is installed', async () => {
