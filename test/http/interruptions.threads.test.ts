@@ -84,6 +84,8 @@ describe.each(['plain', 'persistent'])('an upload to a %s actor', kind => {
 
   test('runs again after an interruption only if its actor has rolled back the first chunks', async () => {
     const post = await open()
+    // The key starts now, so that its handler reads both chunks before the cut.
+    await post('size', bodyOf(1, 'whole'), { 'idempotency-key': '2345678-1234567-1234567-1234567' })
     expect(await post('add', bodyOf(2, 'cut'))).toBe('status 409')
     for (let retries = 0; retries < 2; retries++) expect(await post('add', bodyOf(3, 'whole'), RETRY)).toBe(retried(3))
     expect(await post('add', bodyOf(3, 'whole'))).toBe(retried(3))
