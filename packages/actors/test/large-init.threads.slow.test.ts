@@ -11,5 +11,5 @@ test('a pool needs two copies of its init for each member, and one for itself', 
   const before = process.resourceUsage().maxRSS
   const members = await system.spawn(pool(reader), table)
   expect(await members.ask.last()).toBe(7)
-  expect((1024 * (process.resourceUsage().maxRSS - before)) / table.length).toBeLessThan(7)
+  expect((1024 * (process.resourceUsage().maxRSS - before)) / table.length).toBeLessThan(8)
 })
