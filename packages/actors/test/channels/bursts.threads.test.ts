@@ -3,7 +3,7 @@ import { shared, thread } from '@troupe/actors'
 import { expect, onTestFinished, test } from 'vitest'
 import { createTestSystem } from '../../../../test/harness/system.ts'
 import { check, mixedValue, relay, SHARED_MARK } from './programs/bursts.ts'
-import { latestDisplay, showLatest, tryOnce } from './programs/latest.ts'
+import { latestDisplay, showLatest, tryAtGate, tryOnce } from './programs/latest.ts'
 
 test('the values of trySend arrive while its sender blocks its thread', async () => {
   const system = await createTestSystem({ threads: 1 })
@@ -98,3 +98,21 @@ test.each([0, 100_000])(
     expect(await task.done).toBe(0)
   },
 )
+
+test('tryReceive throws if a blocked thread keeps a buffered value out of its reach', async () => {
+  const system = await createTestSystem({ threads: 1 })
+  onTestFinished(() => system.close())
+  const gate = new Int32Array(new SharedArrayBuffer(4))
+  const values = system.channel<unknown>({ capacity: 4 })
+  // Shared bytes keep the whole buffer on this thread.
+  for (const value of [1, 2, shared(gate)]) await values.send(value)
+  const task = system.go(tryAtGate(values, shared(gate)), { on: thread(1) })
+  await expect.poll(() => Atomics.load(gate, 0), { timeout: 20_000 }).toBe(1)
+  expect(values.tryReceive()).toEqual({ value: 1 })
+  Atomics.wait(gate, 0, 1, 200)
+  Atomics.store(gate, 0, 2)
+  Atomics.notify(gate, 0)
+  Atomics.wait(gate, 0, 2, 20_000)
+  await expect(task.done).rejects.toThrow('cannot reach the next value')
+  expect(await values.receive()).toEqual({ value: 2 })
+})

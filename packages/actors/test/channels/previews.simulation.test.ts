@@ -161,6 +161,21 @@ test('tryReceive throws if it cannot reach the next value, which stays in the ch
     expect((await poller!.receive()).value).toBe(LARGE)
   }))
 
+test('tryReceive finds the values ahead of one that is too large for shared memory, while the home is blocked', () =>
+  onRings(async cores => {
+    const [home, sender, poller] = endsOf<string>(cores, { capacity: 4 })
+    await cores.sim.sleep(20)
+    const release = block(cores, 0)
+    for (const value of ['small', LARGE]) expect(sender!.trySend(value)).toBe(true)
+    expect(poller!.tryReceive()).toEqual({ value: 'small' })
+    await cores.sim.sleep(150)
+    expect(() => poller!.tryReceive()).toThrow(/cannot reach the next value/)
+    release()
+    expect((await home!.receive()).value).toBe(LARGE)
+    await cores.sim.sleep(150)
+    expect(poller!.tryReceive()).toBeUndefined()
+  }))
+
 test('the memory for values that tryReceive can see from other threads does not grow', () =>
   onRings(async cores => {
     const [home] = endsOf<string>(cores, { capacity: 4, overflow: 'dropOldest' })

@@ -50,7 +50,7 @@ export class Home {
   peers: ChannelPeers | undefined = undefined
   /** The loops with `prefetch` that may give values back; undefined if there are none. */
   loans: Loan[] | undefined = undefined
-  /** Set while there are peers, if the channel has a buffer that makes senders wait. */
+  /** Set while there are peers, if the channel has a buffer. */
   room: Room | undefined = undefined
   /** Moves the buffer into a ring and back. Set together with `room`, if the channel can have a ring. */
   ringControl: RingControl | undefined = undefined
@@ -72,6 +72,8 @@ export class Home {
   pauses = 0
   /** True while new senders must wait, because earlier ones are on their way back from a ring. */
   areSendersPaused = false
+  /** The receivers that are on their way back from a ring. An overflow policy keeps one more value for each. */
+  returningReceivers = 0
   /** How many values at the front of the buffer have returned since the latest pause began. */
   #returned = 0
   #hasEndedReceiver = false
@@ -131,31 +133,40 @@ export class Home {
       receiver.deliver(takeOffered(value))
       return true
     }
-    if (hasSlot || ((isTry || !this.areSendersPaused) && this.#takeRoom())) {
+    const mayDrop = this.overflow !== 'wait'
+    if (mayDrop ? this.#keepsNewValue() : hasSlot || ((isTry || !this.areSendersPaused) && this.#takeRoom())) {
       this.buffer.push(takeOffered(value))
       this.room?.publish()
       if (this.receivers.first !== undefined) this.settle()
       else if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
+      if (mayDrop) this.dropExcess()
       this.preview?.afterSend()
       return true
     }
-    if (this.overflow === 'wait') {
+    if (!mayDrop) {
       if (this.granted > 0) this.peers!.revoke()
       return false
     }
-    const sent = takeOffered(value) // a value that is dropped at once still counts as sent
-    let dropped = sent
-    if (this.overflow === 'dropOldest' && this.buffer.count > 0) {
-      const { count } = this.buffer
-      this.buffer.push(sent)
-      this.preview?.afterSend()
-      this.preview?.beforeOldestValueDropped()
-      if (this.buffer.count <= count) return true // a try has made room
-      dropped = this.buffer.shift()
-    }
-    discard(this.core, dropped)
+    discard(this.core, takeOffered(value)) // a value that is dropped at once still counts as sent
     this.chan.dropped('overflow')
+    this.room?.publish()
     return true
+  }
+  #keepsNewValue(): boolean {
+    if (this.overflow === 'dropOldest') return this.capacity > 0
+    return this.buffer.count + this.granted < this.capacity + this.returningReceivers
+  }
+  /** With `dropOldest`, drops the oldest values until the rest fit into the buffer. */
+  dropExcess(): void {
+    const limit = this.capacity + this.returningReceivers
+    if (this.overflow !== 'dropOldest' || this.buffer.count <= limit) return
+    this.preview?.interrupt() // tries may have made room
+    while (this.buffer.count > limit) {
+      discard(this.core, this.buffer.shift())
+      this.ringControl?.onValueTaken()
+      this.chan.dropped('overflow')
+    }
+    this.room?.publish()
   }
 
   /** Accepts a value from a sender on another thread that had reserved a buffer slot in advance, so it always fits. */
@@ -165,7 +176,7 @@ export class Home {
   }
   /** Accepts a value whose sender has been told that it is sent. */
   accept(value: HeldValue): void {
-    this.place(value, this.overflow === 'wait')
+    this.place(value, true)
     if (this.senders.first !== undefined && this.#hasRoom()) this.settle()
     this.#finishClosing()
   }
@@ -218,9 +229,7 @@ export class Home {
     buffer.insert(this.overflow === 'wait' ? this.#returned++ : 0, value)
     if (this.state === 'closed') this.peers?.retractEnd()
     this.settle()
-    if (this.overflow !== 'dropOldest' || buffer.count <= this.capacity) return
-    discard(core, buffer.shift())
-    chan.dropped('overflow')
+    this.dropExcess()
   }
   /** Makes receivers wait for a `putBack`. Returns the function that lets them go on. */
   pauseReceivers(): () => void {

@@ -17,6 +17,7 @@ import type { Home } from './home.ts'
 import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { Gauge } from './ring/gauge.ts'
 import type { RingHold, RingBufferKeyAndCapacity } from './ring/rings.ts'
+import { RECEIVERS } from './ring/seats.ts'
 import { type HeldValue, isDetached, packable } from './value.ts'
 import type { Waiter } from './waiter.ts'
 import { NOTHING } from './way.ts'
@@ -24,6 +25,8 @@ import { NOTHING } from './way.ts'
 /** If a channel is used this soon after its next values were copied to shared memory, the next copy waits DELAY_MS. */
 const MIN_INTERVAL_MS = 0.5
 const DELAY_MS = 2
+/** If a buffered value is still out of sight this long after it was due, a blocked thread holds it, and a try throws. */
+const MAX_LATENESS_MS = 100
 /** The initial number of slots in the shared-memory copy of a channel's next values. A huge backlog gets no more. */
 const INITIAL_SHARED_COPY_SLOTS = 64
 /** The shared-memory copy of a channel's next values takes no further value once it has this many bytes. */
@@ -40,8 +43,8 @@ const sharedCopyKeyAndCapacityOf = (key: ChannelKey): RingBufferKeyAndCapacity =
 interface SharedCopyOfNextValues {
   readonly hold: RingHold
   readonly gauge: Gauge
-  /** For each previewed value: its waiting sender, unless it is buffered, the channel ends that its copy pins, and its size. */
-  readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[]; readonly bytes: number }[]
+  /** For each previewed value: its waiting sender, unless it is buffered, and the channel ends that its copy pins. */
+  readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[] }[]
   publishedAt: number
   bytes: number
   /** 'whole' if all values that a try may take have been copied, and 'partial' if one did not fit. */
@@ -52,7 +55,10 @@ const hasTryReceiveTakenValues = ({ hold, values }: SharedCopyOfNextValues): boo
 
 export class NextValuesForTryReceive {
   readonly #home: Home
-  readonly #timer = new Alarm(() => this.#publish())
+  readonly #timer = new Alarm(() => {
+    this.#publish()
+    if (this.#home.chan.home === this.#home && this.#timer.slot < 0) this.#home.room?.setPreviewDue(undefined)
+  })
   #nextCopyToSharedMemoryAt = 0
   #sharedCopyOfNextValues: SharedCopyOfNextValues | undefined = undefined
 
@@ -65,6 +71,7 @@ export class NextValuesForTryReceive {
     if (this.#timer.slot >= 0) return
     const { timers, platform } = this.#home.core
     timers.set(this.#timer, Math.max(this.#nextCopyToSharedMemoryAt, platform.now() + DELAY_MS))
+    this.#home.room?.setPreviewDue(this.#timer.due)
     this.copyToSharedMemorySoon()
   }
   /** Withdraws the shared-memory copy of the channel's next values, but only if a `tryReceive` has taken some. */
@@ -88,18 +95,6 @@ export class NextValuesForTryReceive {
     )
       this.#publish()
   }
-  /** Hides the oldest value, which the buffer is about to drop. If a try has been faster, that value leaves the buffer here. */
-  beforeOldestValueDropped(): void {
-    const shown = this.#sharedCopyOfNextValues
-    if (shown === undefined) return
-    const { ring } = shown.hold
-    const scratch = this.#home.core.channels.rings!.remaining
-    if (shown.state !== 'whole' || ring.pop(scratch, shown.values.length - 1) !== 'ok') return this.interrupt()
-    ring.freeTaken()
-    const { pins, bytes } = shown.values.shift()!
-    shown.bytes -= bytes
-    this.#releaseChannelEndsSoon(pins)
-  }
   /** Copies the next values to shared memory after this operation, before a channel end being sent can be polled. */
   copyToSharedMemorySoon(): void {
     const { platform, channels } = this.#home.core
@@ -122,6 +117,7 @@ export class NextValuesForTryReceive {
     const hold = gauge && core.channels.ensureRings().create(entry, INITIAL_SHARED_COPY_SLOTS)
     if (hold === undefined) return gauge?.release()
     if (this.#timer.slot >= 0) core.timers.clear(this.#timer)
+    this.#home.room?.setPreviewDue(undefined)
     const shown: SharedCopyOfNextValues = {
       hold,
       gauge: gauge!,
@@ -157,14 +153,13 @@ export class NextValuesForTryReceive {
         if (isFull || sender?.needsHold || isDetached(value)) return false
         sender?.local?.publish()
         scratch.encode(core, packable(value))
-        const bytes = scratch.end - scratch.start
-        shown.bytes += bytes
+        shown.bytes += scratch.end - scratch.start
         // Encoding runs the user's codecs, which may have used the channel and so withdrawn this shared-memory copy.
         if (this.#sharedCopyOfNextValues !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
           entries.undo()
           return false
         }
-        values.push({ sender, pins: entries.take(), bytes })
+        values.push({ sender, pins: entries.take() })
         if (!isSelect) continue
         hold.seats.setWaitingSelectId(sender!.claimAt, sender!.claimWord)
         return true
@@ -198,23 +193,30 @@ export class NextValuesForTryReceive {
       home.senders.remove(sender)
       sender.accepted()
     }
-    this.#releaseChannelEndsSoon(values.flatMap(({ pins }) => pins))
+    // Releasing a channel end inside a value may free this very channel, so wait until its operation has ended.
+    for (const key of values.flatMap(({ pins }) => pins))
+      void Promise.resolve().then(() => home.core.channels.entries.unpin(key))
     if (taken.length > 0) home.settle()
-  }
-  /** Releasing a channel end inside a value may free this very channel, so wait until its operation has ended. */
-  #releaseChannelEndsSoon(pins: readonly ChannelKey[]): void {
-    for (const key of pins) void Promise.resolve().then(() => this.#home.core.channels.entries.unpin(key))
   }
 }
 
-/** Takes the next value that the owning thread has put into shared memory, or NOTHING. Throws if it is out of reach. */
+/** Takes the next value that is in shared memory, or returns NOTHING. Throws if the next value is out of reach. */
 export function takeValueFromSharedCopy(chan: Chan): HeldValue {
-  const { core, proxy } = chan
-  const { claims, channels, platform } = core
-  const entry = sharedCopyKeyAndCapacityOf(proxy!.key)
-  const gauge = Gauge.find(platform.gauges, entry.key)
   // A pending receive of this thread must get the next value, so `tryReceive` must not overtake it.
-  if (gauge === undefined || chan.countRemoteWaits(false) > 0) return NOTHING
+  if (chan.countRemoteWaits(false) > 0) return NOTHING
+  const { core, proxy } = chan
+  const { gauge } = proxy!.slots
+  if (takeFromPreview(chan) || (gauge?.isLent === true && takeFromSealedRing(chan, gauge)))
+    return core.channels.rings!.incoming.borrow(core)
+  if (gauge !== undefined && gauge.previewLatenessMs(core.platform.now()) > MAX_LATENESS_MS)
+    throw valueUnreachableError(chan.id, 'thread')
+  return NOTHING
+}
+function takeFromPreview(chan: Chan): boolean {
+  const { claims, channels, platform } = chan.core
+  const entry = sharedCopyKeyAndCapacityOf(chan.proxy!.key)
+  const gauge = Gauge.find(platform.gauges, entry.key)
+  if (gauge === undefined) return false
   const rings = channels.ensureRings()
   const outcome = rings.withListedRing(entry, gauge, ({ ring, seats }) => {
     const { claim } = seats
@@ -226,8 +228,15 @@ export function takeValueFromSharedCopy(chan: Chan): HeldValue {
     // A sealed buffer that is still published means that the next value did not fit: a withdrawal unpublishes first.
     return outcome === 'sealed' && gauge.ringOf(entry.key) !== seats.address ? 'blocked' : outcome
   })
-  if (outcome !== 'ok' && outcome !== 'sealed') return NOTHING
-  proxy!.reportTryReceive()
+  if (outcome !== 'ok' && outcome !== 'sealed') return false
+  chan.proxy!.reportTryReceive()
   if (outcome === 'sealed') throw valueUnreachableError(chan.id, 'thread')
-  return rings.incoming.borrow(core)
+  return true
+}
+/** A sealed ring keeps its values until the home runs again. An open one needs a port, which wakes the waiting senders. */
+function takeFromSealedRing({ core, proxy }: Chan, gauge: Gauge): boolean {
+  const rings = core.channels.ensureRings()
+  const take = ({ ring, seats }: RingHold): boolean =>
+    ring.state === 'sealed' && ring.pop(rings.incoming, seats.waiters(RECEIVERS)) === 'ok'
+  return rings.withListedRing(proxy!.entry, gauge, take) === true
 }

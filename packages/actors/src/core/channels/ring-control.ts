@@ -282,6 +282,7 @@ export class RingControl {
     this.#awaited = { threads: parked, cancelTimer: core.later(WAITER_REQUEUE_TIMEOUT_MS, () => this.#resume()) }
     home.pauses++
     home.areSendersPaused = true
+    home.returningReceivers = seats.takers
   }
 
   /** Returns true if the home will close once the senders of a sealed ring are back. */
@@ -315,6 +316,7 @@ export class RingControl {
     sortByArrival(home.receivers)
     sortByArrival(home.senders)
     home.settle()
+    home.dropExcess()
     this.#closeIfPending()
     home.peers?.considerMove()
     this.retry()
@@ -327,6 +329,7 @@ export class RingControl {
     this.#awaitsSenders = false
     home.pauses--
     home.areSendersPaused = false
+    home.returningReceivers = 0
   }
 }
 

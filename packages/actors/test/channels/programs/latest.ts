@@ -33,3 +33,15 @@ export const latestDisplay = behavior(import.meta, {
 })
 
 export const tryOnce = goroutine(import.meta, 'tryOnce', async (_, from: Receiver<number>) => from.tryReceive()?.value)
+
+/** Sets the gate to 1, tries to receive once it is 2, and then sets it to 3. */
+export const tryAtGate = goroutine(import.meta, 'tryAtGate', async (_, from: Receiver<unknown>, gate: Int32Array) => {
+  Atomics.store(gate, 0, 1)
+  Atomics.wait(gate, 0, 1)
+  try {
+    return from.tryReceive()?.value
+  } finally {
+    Atomics.store(gate, 0, 3)
+    Atomics.notify(gate, 0)
+  }
+})

@@ -113,6 +113,8 @@ export class Proxy extends TimerNode {
     if (gauge?.isLent !== true || this.#isBroken || this.entry.proxy !== this) return undefined
     // This thread may join the ring only once its earlier frames have taken effect at the home.
     if (this.#hasSentClose || chan.stream?.needsHome === true || this.awaitsLateValue()) return undefined
+    // The gauge has not counted the values that another node may still be forwarding.
+    if (this.routes.some(thread => thread >= FIRST_REMOTE_THREAD)) return undefined
     this.#hasAbandoned = false
     return this.core.channels.ensureRings().join(chan, this.entry, gauge)
   }
@@ -121,14 +123,14 @@ export class Proxy extends TimerNode {
 
   /** Sends a value without waiting, if it gets a slot or the channel drops on overflow. Throws NotSendable. */
   put(value: unknown, isTry = false): boolean {
-    const { slots, core } = this
-    const drops = this.overflow !== 'wait'
+    const { slots } = this
     // The slot is taken before the value is encoded, which may run user code that also sends.
-    const op = drops ? frame.PUT : slots.tryReserve(isTry)
+    const op = slots.tryReserve(isTry)
     if (op === undefined) {
       this.closed ||= slots.gauge?.isPolled === true && slots.gauge.isClosed
       return false
     }
+    slots.gauge?.expectPreview(this.core.platform)
     try {
       // Other values than transferred bytes need no copy, because they are encoded at once.
       const isPosted = this.#post(
@@ -136,15 +138,21 @@ export class Proxy extends TimerNode {
         0,
         typeof value === 'object' && value instanceof MovedBytes ? value.take() : value,
       )
-      if (!isPosted && drops && !this.#isBroken) core.deadLetters.add(core.channels.idOf(this.key), 'send', 'full')
+      if (!isPosted && this.overflow !== 'wait' && !this.#isBroken) this.#dropForFullQueue(op)
     } catch (error) {
-      if (!drops) slots.giveBack(op)
-      if (op === frame.PUT_BY_GAUGE) this.revoked() // a sender or a close may wait for the slot
+      slots.giveBack(op)
+      if (slots.gauge !== undefined) this.revoked() // the home must learn that no value is on its way
       throw error
     }
     if (op === frame.PUT) this.#hasUsedCredit = true
     else if (op === frame.PUT_BY_REPORT) this.#isWatchingRoom = true
     return true
+  }
+  #dropForFullQueue(op: number): void {
+    const { core, slots } = this
+    slots.giveBack(op)
+    if (slots.gauge?.isClosed === true) this.revoked() // the close may wait for the slot
+    core.deadLetters.add(core.channels.idOf(this.key), 'send', 'full')
   }
   /** Asks a home on another node for reports, so that even the first `trySend` knows of the values in its buffer. */
   watchRoom(): void {

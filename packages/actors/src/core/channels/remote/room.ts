@@ -16,13 +16,10 @@ import type { Home } from '../home.ts'
 import type { ChannelPeer } from './peers.ts'
 import { MAX_ROOM, wrappedTries } from './send-slots.ts'
 
-/**
- * Prepares a channel for use by other threads. Only one whose full buffer blocks senders needs its free slots tracked
- * (Room) and its buffer moved to shared memory (RingControl).
- */
+/** Prepares a channel for use by other threads. Only one with a buffer has slots to count, and can have a ring. */
 export function equip(home: Home, known?: number): void {
   if (home.core.platform.ringMemory !== undefined) home.preview = new NextValuesForTryReceive(home)
-  if (home.capacity === 0 || home.overflow !== 'wait') return
+  if (home.capacity === 0) return
   home.room = new Room(home, known)
   if (home.room.gauge !== undefined && home.core.platform.ringMemory !== undefined)
     home.ringControl = new RingControl(home)
@@ -37,6 +34,7 @@ export class Room {
   isWatched: boolean
   /** True after a write-off. `known` may then include values that surviving threads still have on their way. */
   isInexact = false
+  #previewDueAt: number | undefined = undefined
 
   /** `known` is given if the home has come from another thread of this process, and so has a gauge already. */
   constructor(home: Home, known: number | undefined) {
@@ -47,6 +45,8 @@ export class Room {
     this.gauge = known === undefined ? Gauge.open(gauges, key, this.#used) : Gauge.find(gauges, key)
     this.isWatched = home.peers!.all.some(({ watchesRoom }) => watchesRoom)
     if (home.state !== 'open') this.gauge?.close()
+    // Senders that may drop need no credit, so only the gauge can show that their values are on their way.
+    if (home.overflow !== 'wait') this.gauge?.markPolled()
   }
   release(): void {
     this.gauge?.release()
@@ -83,7 +83,13 @@ export class Room {
   publish(): void {
     const { buffer, granted } = this.#home
     this.gauge?.setBase(buffer.count + granted - this.known)
+    this.setPreviewDue(this.#previewDueAt)
     if (this.isWatched) for (const peer of this.#home.peers!.all) if (peer.watchesRoom) this.#report(peer)
+  }
+  /** Tells other threads by when the buffered values should be visible to their tries. */
+  setPreviewDue(time: number | undefined): void {
+    this.#previewDueAt = time
+    this.gauge?.setPreviewDue(this.#home.buffer.count > 0 ? time : undefined)
   }
   watch(peer: ChannelPeer): void {
     this.isWatched = peer.watchesRoom = true

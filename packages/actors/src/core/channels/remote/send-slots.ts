@@ -38,6 +38,7 @@ export class SendSlots {
 
   /** Takes a slot, and returns the operation that fills it. Returns undefined if there is none. */
   tryReserve(isTry: boolean): number | undefined {
+    if (this.#entry.overflow !== 'wait') return this.#reserveBeyondCapacity()
     if (isTry) this.findGauge()?.markPolled()
     else if (this.waiting > 0) return undefined
     if (this.credit > 0 && this.waiting === 0) {
@@ -51,11 +52,17 @@ export class SendSlots {
     this.#tries = wrappedTries(this.#tries + 1)
     return PUT_BY_REPORT
   }
+  /** With an overflow policy, only a close refuses a value. The gauge counts it, so that no new ring lets others overtake. */
+  #reserveBeyondCapacity(): number | undefined {
+    const gauge = this.findGauge()
+    if (gauge === undefined) return PUT
+    return gauge.take(1, Infinity, this) ? PUT_BY_GAUGE : undefined
+  }
   /** Undoes a `tryReserve` whose value could not be sent. */
   giveBack(op: number): void {
-    if (op === PUT) this.credit++
-    else if (op === PUT_BY_GAUGE) this.gauge!.giveBack()
-    else this.#tries = wrappedTries(this.#tries - 1)
+    if (op === PUT_BY_GAUGE) this.gauge!.giveBack()
+    else if (op === PUT_BY_REPORT) this.#tries = wrappedTries(this.#tries - 1)
+    else if (this.#entry.overflow === 'wait') this.credit++
   }
   takeCredit(): number {
     const { credit } = this

@@ -6,6 +6,7 @@
 //   3     the slots in use at the home, less the taken slots that it knows of. Only the home writes this word
 //   4, 5  the address of the ring's seats, and the thread that owns the ring. They are valid while IS_LENT is set
 //   6     1 once a thread other than the home has used `tryReceive` on a ring of the channel
+//   7     the time at which values that are at the home, or on their way there, are due in a preview (../preview.ts), or 0
 //
 // Invariants:
 // - Words 2 and 3, and the values of a listed ring, add up to the slots in use, including those whose values are on their
@@ -14,7 +15,7 @@
 // - A gauge exists from the moment that the first end leaves the home until no other local thread has one.
 import { birthOf, type ChannelKey, serialHigh, serialOf } from '../../frames/channel-frame.ts'
 
-const GAUGE_WORDS = 7
+const GAUGE_WORDS = 8
 const BUCKET_WORDS = 16 * GAUGE_WORDS
 /** The size of a process's table, in words. It has 262,144 gauges, and a channel that finds none free does without. */
 export const GAUGE_TABLE_WORDS: number = 2 ** 14 * BUCKET_WORDS
@@ -25,6 +26,7 @@ const BASE = 3
 const RING = 4
 const RING_OWNER = 5
 const HAS_POLLING_PEER = 6
+const PREVIEW_DUE = 7
 const IS_CLOSED = 1
 const IS_POLLED = 2
 const IS_LENT = 4
@@ -65,6 +67,7 @@ export class Gauge {
       Atomics.store(table, at + TAKEN, 0)
       Atomics.store(table, at + BASE, used)
       Atomics.store(table, at + HAS_POLLING_PEER, 0)
+      Atomics.store(table, at + PREVIEW_DUE, 0)
       Atomics.store(table, at, tagOf(key))
       return new Gauge(table, at)
     }
@@ -105,6 +108,18 @@ export class Gauge {
   }
   setBase(base: number): void {
     this.#words[this.#at + BASE] = base
+  }
+  setPreviewDue(time: number | undefined): void {
+    this.#words[this.#at + PREVIEW_DUE] = time === undefined ? 0 : time | 1
+  }
+  /** A sender calls this before it posts a value, whose arrival makes the home store the word again. */
+  expectPreview(clock: { now(): number }): void {
+    const at = this.#at + PREVIEW_DUE
+    if (this.#words[at] === 0) Atomics.compareExchange(this.#words, at, 0, clock.now() | 1)
+  }
+  previewLatenessMs(now: number): number {
+    const dueAt = Atomics.load(this.#words, this.#at + PREVIEW_DUE)
+    return dueAt === 0 ? 0 : (now - dueAt) | 0
   }
 
   /**

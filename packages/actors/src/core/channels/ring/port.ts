@@ -16,7 +16,7 @@ import { closedError, goneError } from '../errors.ts'
 import { MAX_VALUES_TO_MOVE } from '../placement.ts'
 import { CAN_RECEIVE, CAN_SEND, DRAINED, IS_DRAINED, NOTHING, type SendMethodName, type ChannelAccess } from '../way.ts'
 import type { ChannelThread } from '../thread.ts'
-import { discard, type HeldValue, hold, isDetached, packable, retain, WHOLE_VALUE_ONLY } from '../value.ts'
+import { discard, type HeldValue, hold, isDetached, packable, release, retain, WHOLE_VALUE_ONLY } from '../value.ts'
 import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
 import { log2 } from './arena.ts'
 import type { Scratch } from './encoding.ts'
@@ -117,15 +117,17 @@ export class Port implements ChannelAccess<Wait> {
 
   // ── operations that do not wait ─────────────────────────────────────────────────────────────────────────────
 
-  put(value: unknown): HeldValue {
+  put(value: unknown, owner: Cell | undefined): HeldValue {
+    const mayDrop = this.#chan.overflow !== 'wait'
     const reserved = this.#reserved(this.#senders, false)
-    if (!this.#hasRoom(reserved, 'send')) return hold(this.#core, value)
+    if (!this.#hasRoom(reserved, 'send')) return mayDrop ? this.#chan.way.put(value, owner) : hold(this.#core, value)
     const scratch = this.#rings.outgoing
     scratch.encode(this.#core, value)
     const outcome = this.#push(scratch, reserved)
     const unsent = outcome === 'ok' ? NOTHING : scratch.keep(this.#core)
     this.#afterPush(outcome)
-    return unsent
+    // With an overflow policy, a sender must not wait, so the channel's next way gets the value at once.
+    return mayDrop && unsent !== NOTHING ? this.#chan.way.put(release(this.#core, unsent, undefined), owner) : unsent
   }
   /** Sends a value if the shared-memory buffer has room. A `trySend` may overtake senders that are already waiting. */
   offer(value: unknown, call: SendMethodName, owner: Cell | undefined): boolean {
@@ -149,7 +151,8 @@ export class Port implements ChannelAccess<Wait> {
     return outcome === 'ok' || (this.#chan.way !== this && this.#chan.way.offer(value, call, owner))
   }
   #hasRoom(reserved: number, call: SendMethodName, takers?: Takers): boolean {
-    const room = this.#chan.way === this ? this.ring.room(reserved, takers) : 'blocked'
+    if (this.#chan.way !== this) return false
+    const room = this.#chan.overflow === 'wait' ? this.ring.room(reserved, takers) : this.ring.state
     if (room === 'closed') throw closedError(this.#chan.id, call)
     if (room === 'sealed') this.#chan.requestBufferMoveToHeap('sealed')
     return room === 'ok'
@@ -157,13 +160,37 @@ export class Port implements ChannelAccess<Wait> {
   #push(scratch: Scratch, reserved: number, takers?: Takers): RingOutcome {
     // The value's getters and codecs may have used the channel.
     if (this.#chan.way !== this || scratch.refersToShared) return 'sealed'
-    const outcome = this.ring.push(scratch, reserved, takers)
+    const { overflow } = this.#chan
+    const outcome =
+      overflow === 'wait' ? this.ring.push(scratch, reserved, takers) : this.ring.push(scratch, -this.#allowedExcess())
+    if (outcome === 'blocked' && overflow === 'dropNewest') return this.#dropNewest(scratch)
     if (outcome !== 'ok') return outcome
     this.#sendsUntilCheck--
     if (scratch.hasEnds) this.#core.channels.entries.begin()
     if (!this.hold.needsSweep) this.#rings.sweepLater(this.hold)
     this.#isFeeding = this.#rings.hasSent = true
+    if (overflow === 'dropOldest') this.#dropOldest()
     return outcome
+  }
+  /** `dropOldest` sends before it drops, so that no receiver finds the buffer empty in between. */
+  #allowedExcess(): number {
+    return this.#chan.overflow === 'dropOldest' ? Infinity : this.#seats.takers
+  }
+  #dropNewest(scratch: Scratch): 'ok' {
+    this.#dropEncoded(scratch)
+    this.#chan.dropped('overflow')
+    return 'ok'
+  }
+  /** Drops the oldest values, until the rest fit into the buffer or have waiting receivers. */
+  #dropOldest(): void {
+    const { ring } = this
+    const scratch = this.#rings.remaining
+    while (ring.pop(scratch, this.#chan.capacity + this.#seats.takers) === 'ok') {
+      ring.receivedInARow = ring.ownInARow = 0 // a drop must not attract the home, as a receive does
+      discard(this.#core, scratch.borrow(this.#core))
+      this.#chan.dropped('overflow')
+    }
+    ring.freeTaken() // a ring that is never full would keep a block for each of its cells
   }
   #dropEncoded(scratch: Scratch): void {
     scratch.clear()
@@ -283,7 +310,8 @@ export class Port implements ChannelAccess<Wait> {
   get readiness(): number {
     const { ring } = this
     const isDrained = ring.isClosed && ring.count === 0
-    return (ring.available(false) && CAN_RECEIVE) | (ring.available(true) && CAN_SEND) | (isDrained ? IS_DRAINED : 0)
+    const canSend = this.#chan.overflow !== 'wait' || ring.available(true) > 0
+    return (ring.available(false) && CAN_RECEIVE) | (canSend ? CAN_SEND : 0) | (isDrained ? IS_DRAINED : 0)
   }
 
   close(mayBeClosed: boolean): void {
@@ -352,7 +380,10 @@ export class Port implements ChannelAccess<Wait> {
     this.#checkBy(platform.now() + (platform.isCrowded?.() === true ? SLEEP_WHEN_CORES_BUSY_MS : NAP_MS) - 1)
   }
   onRemoved(queue: PortQueue, waiter: Waiter): void {
-    if (queue.side === RECEIVERS && waiter !== this.#taking) this.#seats.addTakers(-1)
+    if (queue.side === RECEIVERS && waiter !== this.#taking) {
+      this.#seats.addTakers(-1)
+      if (this.#chan.overflow === 'dropOldest') this.#dropOldest()
+    }
     if (queue.side === RECEIVERS && isCase(waiter)) queue.selects--
     if (queue.first !== undefined) return this.#seats.show(queue.side, queue.count, queue.first)
     this.#rings.parkedQueues--
@@ -415,14 +446,16 @@ export class Port implements ChannelAccess<Wait> {
     const claim = this.#claim(queue, waiter)
     if (claim !== 'held') return claim
     const scratch = this.#rings.incoming
-    this.#taking = waiter
-    this.#seats.addTakers(-1)
+    // One taker too many would let a try overfill the buffer. One too few would make an overflow policy drop a value.
+    this.#taking = this.#chan.overflow === 'wait' ? waiter : undefined
+    if (this.#taking !== undefined) this.#seats.addTakers(-1)
     const outcome = this.ring.pop(scratch, 0)
     if (outcome === 'ok' && this.ring.receivedInARow === 1) this.#noteReceiver()
     const isComplete = this.#endClaim(queue, waiter, outcome)
+    if (!isComplete && this.#taking !== undefined) this.#seats.addTakers(1)
     this.#taking = undefined
-    if (!isComplete) this.#seats.addTakers(1)
-    else if (outcome === 'ok') waiter.deliver(scratch.borrow(this.#core))
+    if (!isComplete) return outcome
+    if (outcome === 'ok') waiter.deliver(scratch.borrow(this.#core))
     else waiter.ended()
     return outcome
   }

@@ -205,7 +205,7 @@ export class Ring {
   #grow(): boolean {
     const { at, size } = this.#tailSegment
     if (Atomics.load(this.#words, at + NEXT) === 0) {
-      const nextSize = 2 ** log2(Math.min(SEGMENT_GROWTH_FACTOR * size, this.#capacity))
+      const nextSize = 2 ** log2(Math.min(SEGMENT_GROWTH_FACTOR * size, Math.max(this.#capacity, 2 * size)))
       const bytes = HEADER_BYTES + 8 * nextSize
       const next = this.#arena.allocateConsecutiveSlabs(bytes, this.address)
       if (next === 0) return false
@@ -260,7 +260,8 @@ export class Ring {
 
   /**
    * 'ok' if a value fits besides `reserved` free slots. 'sealed' also means that the caller must seal the ring. Values
-   * for which `takers` wait do not count against the capacity, as far as there are cells.
+   * for which `takers` wait do not count against the capacity, as far as there are cells. A negative `reserved`
+   * allows that many values beyond the capacity.
    */
   room(reserved: number, takers?: Takers): RingOutcome {
     this.#findTail()
