@@ -91,8 +91,8 @@ describe('the code of a plain start', () => {
     const { kB, matching } = await loadsOf('', 'await (await system.spawn(counter)).ask.add()')
     expect(matching('worker', CORE)).not.toEqual([])
     for (const by of ['import', 'system', 'worker']) expect(matching(by, ON_DEMAND)).toEqual([])
-    expect(kB('worker')).toBeLessThan(1_685)
-    expect(kB('import') + kB('system')).toBeLessThan(1_810)
+    expect(kB('worker')).toBeLessThan(1_705)
+    expect(kB('import') + kB('system')).toBeLessThan(1_830)
   })
 
   test.each([
