@@ -2,7 +2,7 @@
 //
 // Invariant: an action names its subject exactly. A lock is broken by its holder's token, so a confirmation that comes
 // late never hits the next holder.
-import { describeRuns, DOWN_WITHOUT_MAJORITY } from '../format.ts'
+import { describeRuns, DOWN_WITHOUT_MAJORITY, parseJson } from '../format.ts'
 import type {
   ActionInput,
   ActionResult,
@@ -101,7 +101,7 @@ export const call = (target: Target, label: string, handlers?: readonly string[]
     inspector.act('call', {
       target,
       handler: valueOf('handler'),
-      args: JSON.parse(`[${valueOf('args')}]`) as unknown[],
+      args: parseJson(`[${valueOf('args')}]`) as unknown[],
     }),
 })
 
@@ -201,7 +201,7 @@ export const signal = ({ group, key }: KeyTarget): Action => ({
     { name: 'value', label: 'Value, as JSON', isOptional: true, placeholder: '{ "approved": true }', check: checkJson },
   ],
   run(inspector, valueOf) {
-    const value = valueOf('value') === '' ? {} : { value: JSON.parse(valueOf('value')) as unknown }
+    const value = valueOf('value') === '' ? {} : { value: parseJson(valueOf('value')) }
     return inspector.act('signal', { group, key, name: valueOf('signal'), ...value })
   },
 })

@@ -21,6 +21,13 @@ test.each(['3544790567247868102', '{"id":-3544790567247868102}', '90071992547409
   },
 )
 
+test('a key with an escape is not mistaken for the key of an earlier object', () => {
+  for (const key of ['\\', '"', '\n']) {
+    const value = { first: 1, [key]: 2 }
+    expect(valueIn(JSON.stringify(value))).toEqual(value)
+  }
+})
+
 test('broken JSON does not pass for a string', () => {
   expect(() => valueIn('{"a":1')).toThrow('is not valid JSON')
 })

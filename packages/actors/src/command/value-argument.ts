@@ -1,6 +1,7 @@
 // Reads the value of a handler's argument, or of a signal, from the command line. Pure.
 //
 // Invariant: a value arrives as it was written, or is refused. An order's number is never rounded.
+import { parseJson } from '../client/parse-json.ts'
 import { tooLargeNumberIn } from '../inspect/format.ts'
 import { CommandError, EXIT } from './command.ts'
 
@@ -8,7 +9,7 @@ import { CommandError, EXIT } from './command.ts'
 export function valueIn(word: string): unknown {
   let value: unknown
   try {
-    value = JSON.parse(word)
+    value = parseJson(word)
   } catch (error) {
     if (!/^\s*["[{]/.test(word)) return word
     throw new CommandError(EXIT.usage, `${word} is not valid JSON: ${(error as Error).message}`)

@@ -7,6 +7,7 @@
 // - Every failure becomes a response. An unexpected one says nothing of its cause.
 import { hash, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
+import { parseJson } from '../client/parse-json.ts'
 import type { HttpAnswer } from '../http/answer.ts'
 import { eventText, HEARTBEAT, HEARTBEAT_INTERVAL_MS } from '../http/feeds/event-sink.ts'
 import type { Incoming } from '../http/incoming.ts'
@@ -131,7 +132,7 @@ async function inputOf(request: Incoming): Promise<unknown> {
     throw new InspectError('too-large', `a request may have ${MAX_BODY_BYTES} bytes`)
   })
   try {
-    return text === '' ? {} : JSON.parse(text)
+    return text === '' ? {} : parseJson(text)
   } catch {
     throw new InspectError('bad-request', 'the body is not JSON')
   }
