@@ -1,6 +1,14 @@
 // The two arguments of `identify`.
-import { expect, test } from 'vitest'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { type AddressInfo, connect, type Socket } from 'node:net'
+import { behavior } from '@troupe/actors'
+import { anyone, door, gateway } from '@troupe/actors/http'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { createTestSystem } from '../../../../test/harness/system.ts'
 import { json, open } from './open.ts'
+
+const pinged = behavior(import.meta, { name: 'pinged', state: () => ({}), handlers: { ping() {} } })
 
 let inspect: (request: Request, caller: object) => unknown
 const the = open({ identify: async (request, caller) => void (await inspect(request, caller)) })
@@ -35,4 +43,29 @@ test("the signal of identify's Request is aborted when the caller disconnects", 
   }
   await expect(fetch(`${the().url}/shop/nothing`, { ...json([]), signal: caller.signal })).rejects.toThrow('aborted')
   expect(await aborted.promise).toBe(true)
+})
+
+describe.each(['node', 'fetch'] as const)('a gateway whose `%s` is called after slow middleware', mount => {
+  test.each(['end', 'resetAndDestroy'] as const)(
+    'has an address for its rate limits, although the caller has left with %s',
+    async hangUp => {
+      const system = await createTestSystem({ threads: 0 })
+      onTestFinished(() => system.close())
+      const seen = Promise.withResolvers<unknown>()
+      const doors = { pings: door(await system.spawn(pinged), { calls: ['ping'], allow: anyone }) }
+      const api = gateway(system, doors, { identify: (_, { address }) => void seen.resolve(address) })
+      const server = createServer((incoming, response) => {
+        incoming.socket.once('close', () => {
+          if (mount === 'node') api.node(incoming, response)
+          else void api.fetch(new Request('http://localhost/pings/ping', { method: 'POST' }), { incoming })
+        })
+        caller[hangUp]()
+      }).listen(0, '127.0.0.1')
+      onTestFinished(() => void server.close())
+      await once(server, 'listening')
+      const caller: Socket = connect((server.address() as AddressInfo).port, '127.0.0.1').resume()
+      caller.write('POST /pings/ping HTTP/1.1\r\nhost: localhost\r\nx-forwarded-for: 203.0.113.7\r\n\r\n')
+      expect(await seen.promise).toBe('0.0.0.0')
+    },
+  )
 })
