@@ -3,7 +3,7 @@ import { shared, thread } from '@troupe/actors'
 import { expect, onTestFinished, test } from 'vitest'
 import { createTestSystem } from '../../../../test/harness/system.ts'
 import { check, mixedValue, relay, SHARED_MARK } from './programs/bursts.ts'
-import { latestDisplay, showLatest, tryAtGate, tryOnce } from './programs/latest.ts'
+import { latestDisplay, sendUpTo, showLatest, tryAtGate, tryOnce } from './programs/latest.ts'
 
 test('the values of trySend arrive while its sender blocks its thread', async () => {
   const system = await createTestSystem({ threads: 1 })
@@ -115,4 +115,15 @@ test('tryReceive throws if a blocked thread keeps a buffered value out of its re
   Atomics.wait(gate, 0, 2, 20_000)
   await expect(task.done).rejects.toThrow('cannot reach the next value')
   expect(await values.receive()).toEqual({ value: 2 })
+})
+
+test('the values that a worker thread drops in a burst share their dead letters', async () => {
+  const system = await createTestSystem({ threads: 1 })
+  onTestFinished(() => system.close())
+  const counts: number[] = []
+  system.on('deadLetter', ({ count }) => void counts.push(count))
+  const numbers = system.channel<number>({ capacity: 1, overflow: 'dropOldest' })
+  await system.go(sendUpTo(10_001, numbers), { on: thread(1) }).done
+  await expect.poll(() => counts.reduce((sum, count) => sum + count, 0), { timeout: 20_000 }).toBe(10_000)
+  expect(counts.length).toBeLessThan(1_000)
 })

@@ -101,7 +101,8 @@ describe('an end in a value that was to be sent is let go', () => {
 
   test.each(['dropOldest', 'dropNewest'] as const)('by a channel that has been closed, and takes all: %s', overflow =>
     onCollected(async cores => {
-      const home = cores.channel<unknown>(0, { capacity: 1, overflow })
+      // With a buffer, the sender would see the close at once.
+      const home = cores.channel<unknown>(0, { overflow })
       const channel = cores.give(home, 1)
       const letters: string[] = []
       cores.sim.on('deadLetter', ({ reason }) => void letters.push(reason))

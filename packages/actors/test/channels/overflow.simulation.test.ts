@@ -2,7 +2,7 @@
 import { after, type Channel, type ChannelOptions, select } from '@troupe/actors'
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../src/testing/simulation/random.ts'
-import { chanOf, type Cores, onCores } from './cores.ts'
+import { atHomes, chanOf, type Cores, onCores } from './cores.ts'
 import { block, hasRing, LARGE, onRings, takenBytes, upTo } from './ring-cores.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 12)
@@ -15,7 +15,7 @@ async function endsOf<T>(cores: Cores, options: ChannelOptions): Promise<Channel
 }
 function drain<T>(end: Channel<T>): T[] {
   const values: T[] = []
-  for (let got; (got = end.tryReceive())?.done === undefined && got !== undefined;) values.push(got.value!)
+  for (let got; (got = end.tryReceive())?.done === undefined && got !== undefined;) values.push(got.value)
   return values
 }
 
@@ -106,6 +106,62 @@ describe.each(['dropOldest', 'dropNewest'] as const)('a channel with %s', overfl
       expect(takenBytes(cores)).toBeLessThan(2_000_000)
     }))
 
+  test.each(['send', 'trySend'] as const)(
+    'applies its policy to a %s just after the channel has moved to the sender, and does not make it wait',
+    call =>
+      atHomes(async cores => {
+        const [home, sender] = await endsOf<number>(cores, { capacity: 2, overflow })
+        const letChannelArrive = cores.hold(0, 1)
+        chanOf(sender!).proxy!.requestHome()
+        await cores.until(() => chanOf(home!).home === undefined)
+        const letFirstValueReturn = cores.hold(1, 0)
+        await sender!.send(0)
+        letChannelArrive()
+        await cores.until(() => chanOf(sender!).home)
+        expect(await cores.fate(Promise.all([1, 2, 3].map(async n => sender![call](n))))).not.toBe('waits')
+        letFirstValueReturn()
+        await cores.sim.sleep(20)
+        sender!.close()
+        expect(await Array.fromAsync(sender!)).toEqual(kept(upTo(4), 2))
+      }),
+  )
+
+  test('lets go of a channel whose end it has dropped', () =>
+    onRings(async cores => {
+      const [, sender] = await endsOf<unknown>(cores, { capacity: 1, overflow })
+      const inner = cores.channel(1)
+      for (const value of [1, inner, 2]) sender!.trySend(value)
+      await cores.sim.sleep(20)
+      expect(chanOf(inner).key).toBeUndefined()
+    }))
+
+  test('moves to the thread of a slow receiver, so that it outlives the thread that created it', () =>
+    onRings(async cores => {
+      const creator = cores.channel<number>(1, { capacity: 1, overflow })
+      const [receiver, sender] = [cores.give(creator, 0), cores.give(creator, 2)]
+      for (const _ of upTo(40)) {
+        for (const n of upTo(3)) await sender.send(n)
+        await cores.sim.sleep(5)
+        await receiver.receive()
+      }
+      expect(chanOf(receiver).home).toBeDefined()
+    }))
+
+  test('does not make tryReceive throw when it is empty, after a full queue between threads has refused a value', () =>
+    onRings(
+      async cores => {
+        const [, sender, poller] = await endsOf<string>(cores, { capacity: 2, overflow })
+        const [, other] = await endsOf<number>(cores, { overflow })
+        const release = block(cores, 0)
+        for (const n of upTo(100)) other!.trySend(n)
+        sender!.trySend(LARGE)
+        await cores.sim.sleep(200)
+        expect(poller!.tryReceive()).toBeUndefined()
+        release()
+      },
+      { lane: { messages: 4, bytes: 1e6 } },
+    ))
+
   test.each(upTo(SEEDS))('keeps the order of each sender, and counts what it drops: seed %i', seed =>
     onRings(
       async cores => {
@@ -159,4 +215,29 @@ test('a dropOldest channel keeps only its capacity once a waiting receiver has g
     const got = await waited
     release()
     expect([...(got.case === 'it' ? [got.value] : []), ...drain(home!)]).toEqual(got.case === 'it' ? [3, 4] : [4])
+  }))
+
+test.each([64, 1_024])('a full dropOldest channel with a capacity of %i keeps the ring that it began with', capacity =>
+  onRings(async cores => {
+    const [, sender] = await endsOf<number>(cores, { capacity, overflow: 'dropOldest' })
+    for (const n of upTo(2 * capacity)) sender!.trySend(n)
+    expect(chanOf(sender!).port!.ring.hasGrown).toBe(false)
+  }),
+)
+
+test('a dropOldest channel leaves shared memory if one thread sends, drops and receives all its values', () =>
+  onRings(async cores => {
+    const [home] = await endsOf<number>(cores, { capacity: 2, overflow: 'dropOldest' })
+    for (const n of upTo(1_000)) {
+      home!.trySend(n)
+      if (n % 2 === 1) home!.tryReceive()
+    }
+    expect(hasRing(home!)).toBe(false)
+  }))
+
+test('a full dropNewest channel stays in shared memory when it drops a value that is too large for that', () =>
+  onRings(async cores => {
+    const [, sender] = await endsOf<string>(cores, { capacity: 1, overflow: 'dropNewest' })
+    for (const value of ['small', LARGE]) await sender!.send(value)
+    expect(hasRing(sender!)).toBe(true)
   }))

@@ -2,7 +2,7 @@
 import { after, type Channel, type ChannelOptions, select, trySelect } from '@troupe/actors'
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../src/testing/simulation/random.ts'
-import type { Cores } from './cores.ts'
+import { chanOf, type Cores } from './cores.ts'
 import { block, LARGE, onRings, takenBytes, upTo } from './ring-cores.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 30)
@@ -224,3 +224,15 @@ test.each(upTo(SEEDS))('tryReceive, mixed with receive and select, gets each val
     { seed, latency: 1 + (seed % 3) },
   ),
 )
+
+test('tryReceive does not throw at a value that has only just entered the buffer of a thread that has long computed', () =>
+  onRings(async cores => {
+    const [home, , poller] = endsOf<string>(cores, { capacity: 2 })
+    await cores.sim.sleep(20)
+    await home!.send(LARGE)
+    home!.tryReceive()
+    // The clocks advance, but no timer fires.
+    for (const thread of cores.world.threads) Object.defineProperty(thread, 'ahead', { value: 150 })
+    chanOf(home!).putBack('small')
+    expect(poller!.tryReceive()).toBeUndefined()
+  }))

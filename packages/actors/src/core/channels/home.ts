@@ -154,7 +154,7 @@ export class Home {
   }
   #keepsNewValue(): boolean {
     if (this.overflow === 'dropOldest') return this.capacity > 0
-    return this.buffer.count + this.granted < this.capacity + this.returningReceivers
+    return this.buffer.count < this.capacity + this.returningReceivers
   }
   /** With `dropOldest`, drops the oldest values until the rest fit into the buffer. */
   dropExcess(): void {

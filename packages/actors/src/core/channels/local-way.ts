@@ -45,7 +45,7 @@ export class LocalChannelAccess implements ChannelAccess<Wait> {
     home.noSender = undefined
     if (home.peers?.hasOwnFramesInTransit !== true) return home.place(held, false, call === 'trySend')
     // The channel has just moved here. Do not overtake values that this thread sent to its previous thread.
-    if (call === 'send' || !home.reserve()) return false
+    if ((call === 'send' && chan.overflow === 'wait') || !home.reserve()) return false
     const taken = takeOffered(held)
     home.peers.afterOwnFrames(() => (chan.broken === undefined ? home.redeem(taken) : chan.dropped('lost')))
     return true

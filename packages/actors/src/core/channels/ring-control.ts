@@ -22,10 +22,12 @@ import { Port } from './ring/port.ts'
 import type { Requeued, RingHold, RingLocation, Rings } from './ring/rings.ts'
 import { RECEIVERS, SENDERS, SENIOR_AFTER_MS } from './ring/seats.ts'
 
-/** A channel's shared-memory ring starts with at most this many slots. */
+/** A channel's shared-memory ring starts with slots for at most this many values. */
 const FIRST_CELLS = 1024
 /** A small capacity gets spare cells, for the values that `trySend` sends to waiting receivers. */
 const MIN_CELLS = 64
+/** An overflow policy exceeds the capacity for a moment. Without spare cells, each such ring would grow by a whole slab. */
+const SPARE_CELLS_FOR_OVERFLOW = 32
 /** A ring that has carried fewer values did not pay, so the delay before the next one doubles, up to MAX_DELAY_MS. */
 const MIN_USEFUL_VALUES = 256
 const MAX_DELAY_MS = 1_000
@@ -132,7 +134,8 @@ export class RingControl {
     if (this.isOpening) home.peers!.revoke()
     if (this.isOpening || !this.#canOpen() || !room!.isSettled) return chan.port !== undefined
     if ([...home.senders, ...home.receivers].some(waiter => waiter.needsHold)) return false
-    const cells = Math.min(Math.max(capacity, MIN_CELLS), FIRST_CELLS)
+    const spareCells = home.overflow === 'wait' ? 0 : SPARE_CELLS_FOR_OVERFLOW
+    const cells = Math.max(Math.min(capacity, FIRST_CELLS) + spareCells, MIN_CELLS)
     const hold = this.#rings.create(home.peers!.entry, cells)
     if (hold !== undefined && this.#fill(hold) && room!.lend(hold.seats.address)) return this.#use(hold)
     hold?.ring.abandon()

@@ -1,5 +1,5 @@
 // A receiver whose progress a blocked thread can see.
-import { behavior, goroutine, type Receiver } from '@troupe/actors'
+import { behavior, goroutine, type Receiver, type Sender } from '@troupe/actors'
 
 export const showLatest = goroutine(
   import.meta,
@@ -44,4 +44,8 @@ export const tryAtGate = goroutine(import.meta, 'tryAtGate', async (_, from: Rec
     Atomics.store(gate, 0, 3)
     Atomics.notify(gate, 0)
   }
+})
+
+export const sendUpTo = goroutine(import.meta, 'sendUpTo', async (_, end: number, to: Sender<number>) => {
+  for (let n = 0; n < end; n++) await to.send(n)
 })

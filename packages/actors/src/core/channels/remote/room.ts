@@ -35,6 +35,7 @@ export class Room {
   /** True after a write-off. `known` may then include values that surviving threads still have on their way. */
   isInexact = false
   #previewDueAt: number | undefined = undefined
+  #wasEmpty = true
 
   /** `known` is given if the home has come from another thread of this process, and so has a gauge already. */
   constructor(home: Home, known: number | undefined) {
@@ -88,8 +89,12 @@ export class Room {
   }
   /** Tells other threads by when the buffered values should be visible to their tries. */
   setPreviewDue(time: number | undefined): void {
+    const isEmpty = this.#home.buffer.count === 0
+    // The preview's timer may be overdue, but a value that has only just entered the buffer is not late.
+    if (time !== undefined && this.#wasEmpty && !isEmpty) time = Math.max(time, this.#home.core.platform.now())
+    this.#wasEmpty = isEmpty
     this.#previewDueAt = time
-    this.gauge?.setPreviewDue(this.#home.buffer.count > 0 ? time : undefined)
+    this.gauge?.setPreviewDue(isEmpty ? undefined : time)
   }
   watch(peer: ChannelPeer): void {
     this.isWatched = peer.watchesRoom = true

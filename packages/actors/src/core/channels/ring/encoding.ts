@@ -7,12 +7,11 @@ import { EndsParcel, Parcel } from '../../frames/frame.ts'
 import { SHARES } from '../../platform.ts'
 import { isString, readPrimitive, writePrimitive } from '../../values/primitives.ts'
 import { Carrier, type ValueThread, type HeldValue, release, retain, VALUE_ROOT } from '../value.ts'
-import { Encoded } from './ring.ts'
+import { Encoded, PACKED_WITH_ENDS } from './ring.ts'
 
 const PRIMITIVE = 0
 const FLAT = 1
 const PACKED = 2
-const PACKED_WITH_ENDS = 3
 /** Enough for any flat record. */
 const SCRATCH_BYTES = 8 * 1024
 

@@ -119,7 +119,9 @@ export class Gauge {
   }
   previewLatenessMs(now: number): number {
     const dueAt = Atomics.load(this.#words, this.#at + PREVIEW_DUE)
-    return dueAt === 0 ? 0 : (now - dueAt) | 0
+    // A sender whose value was refused by a full queue has given its slot back, but has left the time.
+    const used = wrapped(Atomics.load(this.#words, this.#at + BASE) + this.taken)
+    return dueAt === 0 || used === 0 ? 0 : (now - dueAt) | 0
   }
 
   /**

@@ -21,7 +21,7 @@ import { type Wait, type Waiter, WaitQueue } from '../waiter.ts'
 import { log2 } from './arena.ts'
 import type { Scratch } from './encoding.ts'
 import { shouldMoveChannelToReceiver, shouldMoveChannelToSender, shouldMoveChannelToWaiter } from './placement.ts'
-import type { Ring, RingOutcome, Takers } from './ring.ts'
+import { PACKED_WITH_ENDS, type Ring, type RingOutcome, type Takers } from './ring.ts'
 import type { RingHold, Rings } from './rings.ts'
 import { OVERDUE_AFTER_MS, RECEIVERS, type Seats, SENDERS, type Side } from './seats.ts'
 
@@ -159,10 +159,13 @@ export class Port implements ChannelAccess<Wait> {
   }
   #push(scratch: Scratch, reserved: number, takers?: Takers): RingOutcome {
     // The value's getters and codecs may have used the channel.
-    if (this.#chan.way !== this || scratch.refersToShared) return 'sealed'
+    if (this.#chan.way !== this) return 'sealed'
     const { overflow } = this.#chan
-    const outcome =
-      overflow === 'wait' ? this.ring.push(scratch, reserved, takers) : this.ring.push(scratch, -this.#allowedExcess())
+    if (overflow !== 'wait') reserved = -this.#allowedExcess()
+    // A value that is dropped at once needs no copy, and must not seal the ring if it could not enter it.
+    if (overflow === 'dropNewest' && this.ring.room(reserved) === 'blocked') return this.#dropNewest(scratch)
+    if (scratch.refersToShared) return 'sealed'
+    const outcome = this.ring.push(scratch, reserved, overflow === 'wait' ? takers : undefined)
     if (outcome === 'blocked' && overflow === 'dropNewest') return this.#dropNewest(scratch)
     if (outcome !== 'ok') return outcome
     this.#sendsUntilCheck--
@@ -185,9 +188,8 @@ export class Port implements ChannelAccess<Wait> {
   #dropOldest(): void {
     const { ring } = this
     const scratch = this.#rings.remaining
-    while (ring.pop(scratch, this.#chan.capacity + this.#seats.takers) === 'ok') {
-      ring.receivedInARow = ring.ownInARow = 0 // a drop must not attract the home, as a receive does
-      discard(this.#core, scratch.borrow(this.#core))
+    while (ring.pop(scratch, this.#chan.capacity + this.#seats.takers, true) === 'ok') {
+      if (scratch.tag === PACKED_WITH_ENDS) discard(this.#core, scratch.borrow(this.#core))
       this.#chan.dropped('overflow')
     }
     ring.freeTaken() // a ring that is never full would keep a block for each of its cells
@@ -224,7 +226,11 @@ export class Port implements ChannelAccess<Wait> {
     if (outcome === 'sealed') chan.requestBufferMoveToHeap('sealed')
     if (outcome === 'closed') return DRAINED
     if (outcome !== 'ok') return chan.way.kind === 'local' ? chan.way.get(isTry, isPoll) : NOTHING
-    if (this.ring.receivedInARow === 1) this.#noteReceiver()
+    if (this.ring.receivedInARow === 1) {
+      // Drops end each run of a slow receiver, which never waits. So its runs count towards the home, as waits do.
+      if (chan.overflow === 'dropOldest') this.#noteReceiveWait()
+      else this.#noteReceiver()
+    }
     let value = scratch.borrow(this.#core)
     // Serving this thread's waiters may use the scratch again.
     if (this.#senders.first !== undefined) value = retain(value)

@@ -52,6 +52,8 @@ const SEGMENT_GROWTH_FACTOR = 4
 
 /** A block starts with one word: the value's length, and its tag in the lowest bits. */
 const TAG_BITS = 2
+/** The tag of a value that has channel ends in it. Whoever drops such a value needs its bytes, to release those ends. */
+export const PACKED_WITH_ENDS = 3
 /** The share of the shared memory that one channel value may take. A larger value goes through the owner's heap. */
 const MAX_MEMORY_FRACTION_PER_VALUE = 1 / 16
 /** Up to this many bytes, a loop copies faster than a call. */
@@ -63,7 +65,7 @@ const cell = new BigInt64Array(halves.buffer)
 const STAMP = 0
 const CONTENT = 1
 
-/** An encoded value in a thread's own memory. The ring gives no meaning to its `tag`, a number from 0 to 3. */
+/** An encoded value in a thread's own memory. Its `tag` is a number from 0 to 3 (encoding.ts). */
 export class Encoded {
   tag = 0
   bytes: Uint8Array
@@ -323,8 +325,11 @@ export class Ring {
 
   // ── receive ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Takes the next value, if `reserved` further ones stay. 'closed' means that the ring is also empty. */
-  pop(into: Encoded, reserved: number): RingOutcome {
+  /**
+   * Takes the next value, if `reserved` further ones stay. 'closed' means that the ring is also empty. A drop does not
+   * count as a receive, and gets only the value's tag, unless that is PACKED_WITH_ENDS.
+   */
+  pop(into: Encoded, reserved: number, isDrop = false): RingOutcome {
     for (;;) {
       const front = this.#headSegment
       const word = Atomics.load(this.#words, front.at + HEAD)
@@ -341,24 +346,26 @@ export class Ring {
       if (lag < 0) continue
       const block = halves[CONTENT]! & ~SEGMENT_END_FLAGS
       if (reserved > 0 && this.count <= reserved) return 'blocked'
-      this.#read(block, into)
+      this.#read(block, into, isDrop)
       const next = (head + STEP) | 0
       if (Atomics.compareExchange(this.#words, front.at + HEAD, word, (word + STEP) | 0) !== word) continue
       if (head !== this.#nextReceived) this.receivedInARow = this.ownInARow = 0
       this.#nextReceived = next
+      if (isDrop) return 'ok'
       this.receivedInARow++
       this.ownInARow = this.#arena.isOwn(block) ? this.ownInARow + 1 : 0
       return 'ok'
     }
   }
-  #read(block: number, into: Encoded): void {
+  #read(block: number, into: Encoded, isDrop = false): void {
     const { bytes } = this.#arena
     const first = this.#words[block >> 2]!
+    into.tag = first & ((1 << TAG_BITS) - 1)
+    if (isDrop && into.tag !== PACKED_WITH_ENDS) return
     // The block may have been reused since its cell was loaded, so its length may be anything.
     const length = Math.min(first >>> TAG_BITS, this.#maxValueBytes, bytes.length - block - 4)
     if (length > into.bytes.length) into.bytes = new Uint8Array(2 ** log2(length))
     copy(bytes, block + 4, block + 4 + length, into.bytes, 0)
-    into.tag = first & ((1 << TAG_BITS) - 1)
     into.start = 0
     into.end = length
   }
