@@ -113,6 +113,39 @@ test('copying an initial state keeps the identity of frozen objects, and of new 
     for (let at = 0; at < 3; at++) expect(await (await spawn(list)).ask.add()).toEqual([1, 1, 1, true])
   }))
 
+const PROPERTIES: Record<string, [PropertyKey, PropertyDescriptor]> = {
+  'a hidden property': ['list', { writable: true, configurable: true }],
+  'a read-only property': ['list', { enumerable: true, configurable: true }],
+  'a symbol': [Symbol('list'), { enumerable: true, writable: true, configurable: true }],
+  'the key __proto__': ['__proto__', { enumerable: true, writable: true, configurable: true }],
+}
+test.for(Object.entries(PROPERTIES))(
+  'the copy of a cyclic initial state keeps %s, and does not share its value',
+  ([, [key, flags]]) =>
+    warningsOf(async spawn => {
+      const part: any = Object.defineProperty({}, key, { ...flags, value: [] })
+      const shared = (part.root = { part })
+      const keeper = behavior(import.meta, {
+        name: 'keeper',
+        state: () => shared,
+        handlers: {
+          add({ state }) {
+            const { value, ...kept } = Object.getOwnPropertyDescriptor(state.part, key)!
+            return { length: value.push(0), isCycle: state.part.root === state, ...kept }
+          },
+        },
+      })
+      for (let at = 0; at < 3; at++)
+        expect(await (await spawn(keeper)).ask.add()).toEqual({
+          length: 1,
+          isCycle: true,
+          enumerable: false,
+          writable: false,
+          ...flags,
+        })
+    }),
+)
+
 test('replicas get copies', async () => {
   const warnings = await warningsOf(async spawn => {
     const cart = cartOf()

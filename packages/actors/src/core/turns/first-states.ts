@@ -8,7 +8,7 @@
 import { KeyedRefs } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Cell } from './cell.ts'
-import { hasMethods, replaceValuesInPlace, shallowCopy } from '../values/state-parts.ts'
+import { hasMethods, isSpreadable, replaceValuesInPlace, shallowCopy } from '../values/state-parts.ts'
 
 /**
  * Each object of an initial state, with the first actor that got it. Simulated threads share this map, like the
@@ -20,39 +20,41 @@ const firstActorByStateObject = new WeakMap<object, { readonly actor: string; re
 export function unshareInitialState(cell: Cell): void {
   const { state } = cell
   if (typeof state !== 'object' || state === null || cell.loaded!.isInternal) return
-  cell.state = hasOnlyPrimitiveFields(state)
-    ? { ...state }
-    : (tryCopyPlainData(state) ?? copyObjectsSharedWithOtherActors(state, cell))
+  cell.state = tryCopyPlainData(state) ?? copyObjectsSharedWithOtherActors(state, cell)
 }
 
-/** True for a plain object of primitives, which a spread can copy. Many initial states are, and need no deep walk. */
-function hasOnlyPrimitiveFields(state: object): boolean {
-  if (Object.getPrototypeOf(state) !== Object.prototype || !Object.isExtensible(state)) return false
-  for (const key of Object.getOwnPropertyNames(state)) {
-    const { value, enumerable, writable }: { value?: unknown } & PropertyDescriptor = Object.getOwnPropertyDescriptor(
-      state,
-      key,
-    )!
-    if (!enumerable || !writable || Object(value) === value) return false
-  }
-  return Object.getOwnPropertySymbols(state).length === 0
-}
+const isPrimitiveOrRef = (item: unknown): boolean =>
+  typeof item === 'object'
+    ? item === null || item instanceof ActorRef || item instanceof KeyedRefs
+    : typeof item !== 'function'
 
 /** Returns a deep copy of a state, or undefined if it holds anything but plain data and actor refs. */
 function tryCopyPlainData(state: object): unknown {
-  const copies = new Map<object, object>()
+  const isRootSpreadable = isSpreadable(state)
+  if (isRootSpreadable && Object.values(state).every(isPrimitiveOrRef)) return { ...state }
+  const copies = new Map<unknown, object>()
+  const unvisited: [copy: object, isSpread: boolean][] = []
   let isData = true
   const copyOf = (item: unknown): unknown => {
-    if (typeof item === 'function') isData = false
-    if (typeof item !== 'object' || item === null || item instanceof ActorRef || item instanceof KeyedRefs) return item
-    const copy = copies.get(item) ?? shallowCopy(item)
-    if (copy === undefined) isData = false
-    else copies.set(item, copy)
-    return copy ?? item
+    if (isPrimitiveOrRef(item)) return item
+    if (copies.has(item)) return copies.get(item)
+    const part = item as object
+    const isSpread = part === state ? isRootSpreadable : isSpreadable(part)
+    const copy = typeof part === 'function' ? undefined : isSpread ? { ...part } : shallowCopy(part)
+    isData &&= copy !== undefined
+    if (copy === undefined) return item
+    copies.set(item, copy)
+    unvisited.push([copy, isSpread])
+    return copy
   }
   const root = copyOf(state)
-  // Iterating a Map also visits the entries added meanwhile, so this loop copies the whole state without recursion.
-  for (const copy of copies.values()) if (isData) replaceValuesInPlace(copy, copyOf)
+  // Iterating an array also visits the items added meanwhile, so this loop copies the whole state without recursion.
+  for (const [copy, isSpread] of unvisited) {
+    if (!isData) break
+    const record = copy as Record<string, unknown>
+    if (isSpread) for (const key of Object.keys(record)) record[key] = copyOf(record[key])
+    else replaceValuesInPlace(copy, copyOf)
+  }
   return isData ? root : undefined
 }
 
