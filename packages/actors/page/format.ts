@@ -1,6 +1,5 @@
-// Writes figures and times, and reads JSON. All but the browser's own are the same as in `npx troupe`.
+// Writes figures and times. All but the browser's own are the same as in `npx troupe`.
 export * from '../src/inspect/format.ts'
-export { parseJson } from '../src/client/parse-json.ts'
 
 /** The time of day in the browser's zone: `14:03:07`. */
 export const clock = (time: number): string => new Date(time).toLocaleTimeString('en-GB')

@@ -1,8 +1,7 @@
 // Reads the value of a handler's argument, or of a signal, from the command line. Pure.
 //
 // Invariant: a value arrives as it was written, or is refused. An order's number is never rounded.
-import { parseJson } from '../client/parse-json.ts'
-import { tooLargeNumberIn } from '../inspect/format.ts'
+import { parseJson, tooLargeNumberIn } from '../inspect/format.ts'
 import { CommandError, EXIT } from './command.ts'
 
 /** Reads a word as JSON. One that is no JSON is a string, unless it begins like an object, an array or a string. */

@@ -15,6 +15,8 @@ import type {
   Views,
 } from './api.ts'
 
+export { parseJson } from '../client/parse-json.ts'
+
 const UNKNOWN = '–'
 const integers = new Intl.NumberFormat('en-US')
 const compact = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 })

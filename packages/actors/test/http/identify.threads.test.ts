@@ -53,7 +53,11 @@ describe.each(['node', 'fetch'] as const)('a gateway whose `%s` is called after 
       onTestFinished(() => system.close())
       const seen = Promise.withResolvers<unknown>()
       const doors = { pings: door(await system.spawn(pinged), { calls: ['ping'], allow: anyone }) }
-      const api = gateway(system, doors, { identify: (_, { address }) => void seen.resolve(address) })
+      const api = gateway(system, doors, {
+        identify(_, { address }) {
+          seen.resolve(address)
+        },
+      })
       const server = createServer((incoming, response) => {
         incoming.socket.once('close', () => {
           if (mount === 'node') api.node(incoming, response)
