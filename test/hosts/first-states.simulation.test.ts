@@ -121,8 +121,8 @@ const PROPERTIES: Record<string, [PropertyKey, PropertyDescriptor]> = {
 }
 test.for(Object.entries(PROPERTIES))(
   'the copy of a cyclic initial state keeps %s, and does not share its value',
-  ([, [key, flags]]) =>
-    warningsOf(async spawn => {
+  async ([, [key, flags]]) => {
+    await warningsOf(async spawn => {
       const part: any = Object.defineProperty({}, key, { ...flags, value: [] })
       const shared = (part.root = { part })
       const keeper = behavior(import.meta, {
@@ -143,7 +143,8 @@ test.for(Object.entries(PROPERTIES))(
           writable: false,
           ...flags,
         })
-    }),
+    })
+  },
 )
 
 test('replicas get copies', async () => {
