@@ -144,9 +144,14 @@ describe.each(range(Math.ceil(Number(process.env['SEEDS'] ?? 50) / 10)))('drain(
       const { a, b, ref } = await setUp(cluster, 'mailbox')
       const { adopt } = Channels.prototype
       // A node refuses if it begins to close just then.
-      using _ = vi.spyOn(Channels.prototype, 'adopt').mockImplementation(function (this: Channels, state, from, ring) {
+      using _ = vi.spyOn(Channels.prototype, 'adopt').mockImplementation(function (
+        this: Channels,
+        state,
+        from,
+        ...rest
+      ) {
         if (from >= FIRST_REMOTE_THREAD) throw new NodeRefused('this thread ends, too')
-        adopt.call(this, state, from, ring)
+        adopt.call(this, state, from, ...rest)
       })
       for (const job of range(40)) await ref.ask.add(job)
       expect((await b.drain()).channels).toMatchObject([{ why: 'all other nodes leave the cluster, too' }])

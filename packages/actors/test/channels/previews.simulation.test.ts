@@ -1,11 +1,16 @@
 // `tryReceive` on a channel that has no ring, and whose home is on another thread. SEEDS sets the number of runs of the search.
-import { after, type Channel, type ChannelOptions, select, trySelect } from '@troupe/actors'
+import { after, type Channel, type ChannelOptions, select, type Sender, trySelect } from '@troupe/actors'
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { chanOf, type Cores } from './cores.ts'
 import { block, LARGE, onRings, takenBytes, upTo } from './ring-cores.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 30)
+
+interface Job {
+  n: number
+  reply: Sender<number>
+}
 
 function endsOf<T>(cores: Cores, options: ChannelOptions): Channel<T>[] {
   const home = cores.channel<T>(0, options)
@@ -167,7 +172,7 @@ test('tryReceive finds the values ahead of one that is too large for shared memo
     await cores.sim.sleep(20)
     const release = block(cores, 0)
     for (const value of ['small', LARGE]) expect(sender!.trySend(value)).toBe(true)
-    expect(poller!.tryReceive()).toEqual({ value: 'small' })
+    expect(upTo(2).map(() => poller!.tryReceive()?.value)).toEqual(['small', undefined])
     await cores.sim.sleep(150)
     expect(() => poller!.tryReceive()).toThrow(/cannot reach the next value/)
     release()
@@ -236,3 +241,33 @@ test('tryReceive does not throw at a value that has only just entered the buffer
     chanOf(home!).putBack('small')
     expect(poller!.tryReceive()).toBeUndefined()
   }))
+
+test.each(upTo(10))('tryReceive finds each value of a buffer that is on its way to another thread: seed %i', seed =>
+  onRings(
+    async cores => {
+      const [home, other, poller] = endsOf<unknown>(cores, { capacity: 64 })
+      const replies = cores.channel<number>(0, { capacity: 64 })
+      for (const n of upTo(40)) await home!.send({ n, reply: replies.sender })
+      await home!.send(LARGE)
+      await cores.sim.sleep(20)
+      const release = cores.hold(0, 2)
+      for (const n of upTo(20 + seed)) {
+        const { value } = [poller, other][n > 5 ? n % 2 : 0]!.tryReceive() as { value: Job }
+        value.reply.trySend(value.n)
+        await cores.sim.sleep(5)
+      }
+      expect(chanOf(home!).home).toBeUndefined()
+      release()
+      for (const _ of upTo(20 - seed)) {
+        const { value } = (await poller!.receive()) as { value: Job }
+        await value.reply.send(value.n)
+      }
+      expect((await poller!.receive()).value).toBe(LARGE)
+      await cores.sim.sleep(20)
+      replies.close()
+      expect(await Array.fromAsync(replies)).toEqual(upTo(40))
+      expect(cores.entries(0).map(({ pins }) => pins)).toEqual([0, 0])
+    },
+    { seed },
+  ),
+)

@@ -5,28 +5,26 @@
 // Invariants:
 // - The home ends the preview before it changes or takes a value or a sender. It then removes those that tries have taken.
 //   Only a send into the buffer keeps the preview, and extends it, so that the earlier values never go out of sight.
-// - A preview that has no room for a value is sealed, so a try that has emptied it knows that it cannot reach the next one.
+// - A full preview is closed, and one whose next value fits into no preview is sealed. So a try that has emptied it knows
+//   that there is another value.
 // - The value of a select is alone in its preview, and a try holds the select's claim while it takes that value. The
 //   senders behind it get the next preview.
+// - A home that moves within its process leaves a preview of its buffer behind, until it has arrived.
 import { birthOf, type ChannelKey, keyOf, serialOf } from '../frames/channel-frame.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { Alarm } from '../timers.ts'
-import type { Chan } from './channel.ts'
-import { valueUnreachableError } from './errors.ts'
 import type { Home } from './home.ts'
+import { type PackedValue, unpackValue } from './packed-value.ts'
 import { MAX_VALUES_TO_MOVE } from './placement.ts'
 import { Gauge } from './ring/gauge.ts'
-import type { RingHold, RingBufferKeyAndCapacity } from './ring/rings.ts'
-import { RECEIVERS } from './ring/seats.ts'
-import { type HeldValue, isDetached, packable } from './value.ts'
+import type { RingHold, RingBufferKeyAndCapacity, RingLocation } from './ring/rings.ts'
+import type { ChannelThread } from './thread.ts'
+import { isDetached, packable } from './value.ts'
 import type { Waiter } from './waiter.ts'
-import { NOTHING } from './way.ts'
 
 /** If a channel is used this soon after its next values were copied to shared memory, the next copy waits DELAY_MS. */
 const MIN_INTERVAL_MS = 0.5
 const DELAY_MS = 2
-/** If a buffered value is still out of sight this long after it was due, a blocked thread holds it, and a try throws. */
-const MAX_LATENESS_MS = 100
 /** The initial number of slots in the shared-memory copy of a channel's next values. A huge backlog gets no more. */
 const INITIAL_SHARED_COPY_SLOTS = 64
 /** The shared-memory copy of a channel's next values takes no further value once it has this many bytes. */
@@ -35,20 +33,23 @@ const MAX_SHARED_COPY_BYTES = 4 * 2 ** 20
 const COPY_TO_SHARED_MEMORY_PER_MS = { values: 64, bytes: 2 ** 18 }
 
 /** Returns the key under which a channel's preview (its next values in shared memory) is listed. No channel has it. */
-const sharedCopyKeyAndCapacityOf = (key: ChannelKey): RingBufferKeyAndCapacity => ({
+export const sharedCopyKeyAndCapacityOf = (key: ChannelKey): RingBufferKeyAndCapacity => ({
   key: keyOf(birthOf(key) + 2 ** 16, serialOf(key)),
   capacity: MAX_VALUES_TO_MOVE,
 })
+
+/** A preview has all values that a try may take, or as many as its limits allow, or ends at one that cannot be shared. */
+type PreviewExtent = 'whole' | 'full' | 'misfit'
 
 interface SharedCopyOfNextValues {
   readonly hold: RingHold
   readonly gauge: Gauge
   /** For each previewed value: its waiting sender, unless it is buffered, and the channel ends that its copy pins. */
   readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[] }[]
+  readonly maxValues: number
   publishedAt: number
   bytes: number
-  /** 'whole' if all values that a try may take have been copied, and 'partial' if one did not fit. */
-  state: 'filling' | 'whole' | 'partial'
+  state: 'filling' | PreviewExtent
 }
 
 const hasTryReceiveTakenValues = ({ hold, values }: SharedCopyOfNextValues): boolean => hold.ring.count < values.length
@@ -56,8 +57,8 @@ const hasTryReceiveTakenValues = ({ hold, values }: SharedCopyOfNextValues): boo
 export class NextValuesForTryReceive {
   readonly #home: Home
   readonly #timer = new Alarm(() => {
+    this.#home.core.channels.duePreviews.delete(this)
     this.#publish()
-    if (this.#home.chan.home === this.#home && this.#timer.slot < 0) this.#home.room?.setPreviewDue(undefined)
   })
   #nextCopyToSharedMemoryAt = 0
   #sharedCopyOfNextValues: SharedCopyOfNextValues | undefined = undefined
@@ -69,9 +70,9 @@ export class NextValuesForTryReceive {
   interrupt(): void {
     if (this.#sharedCopyOfNextValues !== undefined) this.#dropSharedCopyOfValues(this.#sharedCopyOfNextValues)
     if (this.#timer.slot >= 0) return
-    const { timers, platform } = this.#home.core
+    const { timers, platform, channels } = this.#home.core
     timers.set(this.#timer, Math.max(this.#nextCopyToSharedMemoryAt, platform.now() + DELAY_MS))
-    this.#home.room?.setPreviewDue(this.#timer.due)
+    if (this.#home.capacity > 0) channels.duePreviews.add(this)
     this.copyToSharedMemorySoon()
   }
   /** Withdraws the shared-memory copy of the channel's next values, but only if a `tryReceive` has taken some. */
@@ -100,7 +101,34 @@ export class NextValuesForTryReceive {
     const { platform, channels } = this.#home.core
     if (platform.now() >= this.#nextCopyToSharedMemoryAt) channels.entries.deferCopyToRingBuffer(() => this.#publish())
   }
-  #publish(): void {
+  /** Shows the buffer to a try that waits for it. Ahead of its time, a preview is small, so that its cost is constant. */
+  publishNow(): void {
+    const { buffer, core } = this.#home
+    const isEarly = core.platform.now() < this.#nextCopyToSharedMemoryAt
+    if (buffer.count > 0) this.#publish(true, isEarly ? INITIAL_SHARED_COPY_SLOTS : Infinity)
+  }
+  /** Answers the FLUSH of a try that waits on `thread` (try-receive.ts). */
+  answerTry(thread: number, ticket: number): void {
+    const { buffer, chan, core } = this.#home
+    this.dropSharedCopyIfValuesTaken()
+    this.publishNow()
+    core.channels.ensureRings().waitingTries.answer(thread, ticket, buffer.count > 0 || chan.way.kind === 'ring')
+  }
+  /**
+   * Shows the buffer of a home that is about to move with the `packed` values. The caller retires the returned ring once
+   * the home has arrived.
+   */
+  leaveBehind(packed: readonly PackedValue[]): RingHold | undefined {
+    if (packed.length === 0) return undefined
+    // With the same bytes in both copies, a channel end in a value is pinned once, whichever copy is received.
+    for (const [index, value] of packed.entries()) this.#home.buffer.replace(index, unpackValue(value))
+    this.#publish(true)
+    const hold = this.#sharedCopyOfNextValues?.hold
+    this.#sharedCopyOfNextValues = undefined
+    return hold
+  }
+  /** A try cannot wait for a pause of the receivers to end, so a preview that `isUrgent` ignores one. */
+  #publish(isUrgent = false, maxValues = Infinity): void {
     const { chan, core, buffer, senders, peers, preview, pauses } = this.#home
     if (
       preview !== this ||
@@ -109,7 +137,7 @@ export class NextValuesForTryReceive {
       this.#sharedCopyOfNextValues !== undefined
     )
       return
-    if ((chan.broken ?? core.channels.closed) !== undefined || pauses > 0) return
+    if ((chan.broken ?? core.channels.closed) !== undefined || (pauses > 0 && !isUrgent)) return
     if (buffer.count === 0 && senders.first === undefined) return
     if (peers!.entry.pins === 0 && !peers!.all.some(({ thread }) => thread < FIRST_REMOTE_THREAD)) return
     const entry = sharedCopyKeyAndCapacityOf(chan.key!)
@@ -117,11 +145,12 @@ export class NextValuesForTryReceive {
     const hold = gauge && core.channels.ensureRings().create(entry, INITIAL_SHARED_COPY_SLOTS)
     if (hold === undefined) return gauge?.release()
     if (this.#timer.slot >= 0) core.timers.clear(this.#timer)
-    this.#home.room?.setPreviewDue(undefined)
+    core.channels.duePreviews.delete(this)
     const shown: SharedCopyOfNextValues = {
       hold,
       gauge: gauge!,
       values: [],
+      maxValues,
       publishedAt: core.platform.now(),
       bytes: 0,
       state: 'filling',
@@ -132,11 +161,12 @@ export class NextValuesForTryReceive {
   }
   #extend(shown: SharedCopyOfNextValues): void {
     shown.state = 'filling'
-    shown.state = this.#copyNextValuesToSharedMemory(shown) ? 'whole' : 'partial'
-    if (this.#sharedCopyOfNextValues === shown && shown.state === 'partial') shown.hold.ring.seal()
+    shown.state = this.#copyNextValuesToSharedMemory(shown)
+    if (this.#sharedCopyOfNextValues !== shown) return
+    if (shown.state === 'full') shown.hold.ring.close()
+    else if (shown.state === 'misfit') shown.hold.ring.seal()
   }
-  /** Copies the channel's next values into shared memory. False if it stops at a value that does not fit there. */
-  #copyNextValuesToSharedMemory(shown: SharedCopyOfNextValues): boolean {
+  #copyNextValuesToSharedMemory(shown: SharedCopyOfNextValues): PreviewExtent {
     const { core, buffer, senders } = this.#home
     const { hold, values } = shown
     const { entries, rings } = core.channels
@@ -146,27 +176,29 @@ export class NextValuesForTryReceive {
       for (; sender !== undefined || values.length < buffer.count; sender = sender?.next) {
         const value = sender === undefined ? buffer.at(values.length) : sender.value
         const isSelect = sender !== undefined && (sender.claimAt >= 0 || sender.local !== undefined)
-        if (isSelect && values.length > 0) return true
+        if (isSelect && values.length > 0) return 'whole'
         const isFull =
           shown.bytes >= MAX_SHARED_COPY_BYTES ||
+          values.length === shown.maxValues ||
           (values.length === INITIAL_SHARED_COPY_SLOTS && buffer.count > MAX_VALUES_TO_MOVE)
-        if (isFull || sender?.needsHold || isDetached(value)) return false
+        if (isFull) return 'full'
+        if (sender?.needsHold || isDetached(value)) return 'misfit'
         sender?.local?.publish()
         scratch.encode(core, packable(value))
         shown.bytes += scratch.end - scratch.start
         // Encoding runs the user's codecs, which may have used the channel and so withdrawn this shared-memory copy.
         if (this.#sharedCopyOfNextValues !== shown || scratch.refersToShared || hold.ring.push(scratch, 0) !== 'ok') {
           entries.undo()
-          return false
+          return 'misfit'
         }
         values.push({ sender, pins: entries.take() })
         if (!isSelect) continue
         hold.seats.setWaitingSelectId(sender!.claimAt, sender!.claimWord)
-        return true
+        return 'whole'
       }
-      return true
+      return 'whole'
     } catch {
-      return false // A receiver on this thread may not need the codec that has failed.
+      return 'misfit' // A receiver on this thread may not need the codec that has failed.
     } finally {
       scratch.clear()
     }
@@ -200,43 +232,7 @@ export class NextValuesForTryReceive {
   }
 }
 
-/** Takes the next value that is in shared memory, or returns NOTHING. Throws if the next value is out of reach. */
-export function takeValueFromSharedCopy(chan: Chan): HeldValue {
-  // A pending receive of this thread must get the next value, so `tryReceive` must not overtake it.
-  if (chan.countRemoteWaits(false) > 0) return NOTHING
-  const { core, proxy } = chan
-  const { gauge } = proxy!.slots
-  if (takeFromPreview(chan) || (gauge?.isLent === true && takeFromSealedRing(chan, gauge)))
-    return core.channels.rings!.incoming.borrow(core)
-  if (gauge !== undefined && gauge.previewLatenessMs(core.platform.now()) > MAX_LATENESS_MS)
-    throw valueUnreachableError(chan.id, 'thread')
-  return NOTHING
-}
-function takeFromPreview(chan: Chan): boolean {
-  const { claims, channels, platform } = chan.core
-  const entry = sharedCopyKeyAndCapacityOf(chan.proxy!.key)
-  const gauge = Gauge.find(platform.gauges, entry.key)
-  if (gauge === undefined) return false
-  const rings = channels.ensureRings()
-  const outcome = rings.withListedRing(entry, gauge, ({ ring, seats }) => {
-    const { claim } = seats
-    const holds = claim !== undefined && ring.received === 0
-    if (holds && claims.hold(...claim) !== 'won') return 'blocked'
-    const outcome = ring.pop(rings.incoming, 0)
-    if (holds && outcome === 'ok') claims.chooseHeld(...claim)
-    else if (holds) claims.release(...claim)
-    // A sealed buffer that is still published means that the next value did not fit: a withdrawal unpublishes first.
-    return outcome === 'sealed' && gauge.ringOf(entry.key) !== seats.address ? 'blocked' : outcome
-  })
-  if (outcome !== 'ok' && outcome !== 'sealed') return false
-  chan.proxy!.reportTryReceive()
-  if (outcome === 'sealed') throw valueUnreachableError(chan.id, 'thread')
-  return true
-}
-/** A sealed ring keeps its values until the home runs again. An open one needs a port, which wakes the waiting senders. */
-function takeFromSealedRing({ core, proxy }: Chan, gauge: Gauge): boolean {
-  const rings = core.channels.ensureRings()
-  const take = ({ ring, seats }: RingHold): boolean =>
-    ring.state === 'sealed' && ring.pop(rings.incoming, seats.waiters(RECEIVERS)) === 'ok'
-  return rings.withListedRing(proxy!.entry, gauge, take) === true
+/** Ends the preview that a home has left behind on its former thread. Returns how many values tries have taken from it. */
+export function withdrawLeftPreview({ channels }: ChannelThread, key: ChannelKey, location: RingLocation): number {
+  return channels.ensureRings().withdrawAt(sharedCopyKeyAndCapacityOf(key), location)
 }

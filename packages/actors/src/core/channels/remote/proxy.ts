@@ -17,7 +17,7 @@ import type { Chan, ChannelOverflow } from '../channel.ts'
 import type { Port } from '../ring/port.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import { valueUnreachableError } from '../errors.ts'
-import { takeValueFromSharedCopy } from '../preview.ts'
+import { tryReceiveWithinProcess } from '../try-receive.ts'
 import { CAN_RECEIVE, CAN_SEND, NOTHING } from '../way.ts'
 import { RemoteReadiness } from './readiness.ts'
 import { SendSlots } from './send-slots.ts'
@@ -47,6 +47,8 @@ export class Proxy extends TimerNode {
   /** Undefined until a select or a poll needs it. */
   readiness: RemoteReadiness | undefined = undefined
   readonly slots: SendSlots
+  /** True if values that this thread has sent with credit, which the gauge does not count, may still be on their way. */
+  hasUncountedValues = false
   #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
   #isTryReceiveReportScheduled = false
@@ -115,7 +117,7 @@ export class Proxy extends TimerNode {
     if (this.#hasSentClose || chan.stream?.needsHome === true || this.awaitsLateValue()) return undefined
     // The gauge has not counted the values that another node may still be forwarding.
     if (this.routes.some(thread => thread >= FIRST_REMOTE_THREAD)) return undefined
-    this.#hasAbandoned = false
+    this.#hasAbandoned = this.hasUncountedValues = false
     return this.core.channels.ensureRings().join(chan, this.entry, gauge)
   }
 
@@ -130,7 +132,6 @@ export class Proxy extends TimerNode {
       this.closed ||= slots.gauge?.isPolled === true && slots.gauge.isClosed
       return false
     }
-    slots.gauge?.expectPreview(this.core.platform)
     try {
       // Other values than transferred bytes need no copy, because they are encoded at once.
       const isPosted = this.#post(
@@ -144,7 +145,7 @@ export class Proxy extends TimerNode {
       if (slots.gauge !== undefined) this.revoked() // the home must learn that no value is on its way
       throw error
     }
-    if (op === frame.PUT) this.#hasUsedCredit = true
+    if (op === frame.PUT) this.#hasUsedCredit = this.hasUncountedValues = true
     else if (op === frame.PUT_BY_REPORT) this.#isWatchingRoom = true
     return true
   }
@@ -221,7 +222,8 @@ export class Proxy extends TimerNode {
   /** Takes a value for `tryReceive`, or returns NOTHING. Throws if the owning thread may have one out of reach. */
   poll(chan: Chan): HeldValue {
     this.slots.findGauge()?.notePollingPeer()
-    if (this.entry.homeThread < FIRST_REMOTE_THREAD) return takeValueFromSharedCopy(chan)
+    this.slots.gauge?.markPolled() // from now on, the gauge counts the values that this process sends
+    if (this.entry.homeThread < FIRST_REMOTE_THREAD) return tryReceiveWithinProcess(chan)
     if (this.readiness?.isReportedReady(CAN_RECEIVE) !== true) return NOTHING
     // The channel's owner does not report that a value has been taken, so forget its last report and await a new one.
     this.readiness.reset()
@@ -292,6 +294,11 @@ export class Proxy extends TimerNode {
     this.#flushedTo = this.sent
     const latest = flushes.at(-1)!
     return () => this.#isBroken || !flushes.includes(latest)
+  }
+  /** Asks the home to show its buffer, and to answer the waiting try with this ticket (try-receive.ts). */
+  requestPreview(ticket: number): void {
+    if (this.#post(frame.FLUSH, ticket)) this.#flushes.push({ at: this.core.platform.now() })
+    this.#flushedTo = this.sent
   }
   flushed(): void {
     this.#flushes.shift()

@@ -34,16 +34,15 @@ export class Room {
   isWatched: boolean
   /** True after a write-off. `known` may then include values that surviving threads still have on their way. */
   isInexact = false
-  #previewDueAt: number | undefined = undefined
-  #wasEmpty = true
 
   /** `known` is given if the home has come from another thread of this process, and so has a gauge already. */
   constructor(home: Home, known: number | undefined) {
     const key = home.chan.key!
-    const { gauges } = home.core.platform
+    const { gauges, thread } = home.core.platform
     this.#home = home
     this.known = known ?? 0
     this.gauge = known === undefined ? Gauge.open(gauges, key, this.#used) : Gauge.find(gauges, key)
+    if (this.gauge !== undefined) this.gauge.homeThread = thread
     this.isWatched = home.peers!.all.some(({ watchesRoom }) => watchesRoom)
     if (home.state !== 'open') this.gauge?.close()
     // Senders that may drop need no credit, so only the gauge can show that their values are on their way.
@@ -83,18 +82,8 @@ export class Room {
   /** Call this whenever the buffer or the credit has changed. */
   publish(): void {
     const { buffer, granted } = this.#home
-    this.gauge?.setBase(buffer.count + granted - this.known)
-    this.setPreviewDue(this.#previewDueAt)
+    this.gauge?.setBase(buffer.count - this.known, granted)
     if (this.isWatched) for (const peer of this.#home.peers!.all) if (peer.watchesRoom) this.#report(peer)
-  }
-  /** Tells other threads by when the buffered values should be visible to their tries. */
-  setPreviewDue(time: number | undefined): void {
-    const isEmpty = this.#home.buffer.count === 0
-    // The preview's timer may be overdue, but a value that has only just entered the buffer is not late.
-    if (time !== undefined && this.#wasEmpty && !isEmpty) time = Math.max(time, this.#home.core.platform.now())
-    this.#wasEmpty = isEmpty
-    this.#previewDueAt = time
-    this.gauge?.setPreviewDue(isEmpty ? undefined : time)
   }
   watch(peer: ChannelPeer): void {
     this.isWatched = peer.watchesRoom = true

@@ -15,12 +15,13 @@ const SLABS = 1024
 /** One cache line, so that threads that work on neighbouring blocks do not slow each other down. */
 const MIN_BLOCK_BYTES = 64
 
-// The arena starts with three tables of words: each slab's thread + 1, each thread's hazard pointer, and the number of
-// rings that are on their way from each thread to a new home.
+// The arena starts with four tables of words: each slab's thread + 1, each thread's hazard pointer, the number of
+// rings that are on their way from each thread to a new home, and each thread's waiting try (waiting-try.ts).
 const OWNERS = 0
 const HAZARDS = SLABS
 const DEPARTURES = HAZARDS + FIRST_REMOTE_THREAD
-const TABLE_BYTES = 4 * (DEPARTURES + FIRST_REMOTE_THREAD)
+export const WAITING_TRIES: number = DEPARTURES + FIRST_REMOTE_THREAD
+const TABLE_BYTES = 4 * (WAITING_TRIES + FIRST_REMOTE_THREAD)
 
 /** What the arena must know of the threads that share it. */
 export interface ArenaThreads {

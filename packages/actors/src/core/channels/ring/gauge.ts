@@ -5,8 +5,8 @@
 //   2     the number of slots that were ever taken, and three flags. Any thread changes this word atomically
 //   3     the slots in use at the home, less the taken slots that it knows of. Only the home writes this word
 //   4, 5  the address of the ring's seats, and the thread that owns the ring. They are valid while IS_LENT is set
-//   6     1 once a thread other than the home has used `tryReceive` on a ring of the channel
-//   7     the time at which values that are at the home, or on their way there, are due in a preview (../preview.ts), or 0
+//   6     the thread that has the home or is about to get it, and a flag that another thread has used `tryReceive`
+//   7     like word 3, but without credit, so that it counts only values. Only the home writes this word
 //
 // Invariants:
 // - Words 2 and 3, and the values of a listed ring, add up to the slots in use, including those whose values are on their
@@ -25,8 +25,10 @@ const TAKEN = 2
 const BASE = 3
 const RING = 4
 const RING_OWNER = 5
-const HAS_POLLING_PEER = 6
-const PREVIEW_DUE = 7
+const HOME = 6
+const VALUES_BASE = 7
+const HAS_POLLING_PEER = 1
+const HOME_SHIFT = 1
 const IS_CLOSED = 1
 const IS_POLLED = 2
 const IS_LENT = 4
@@ -66,8 +68,8 @@ export class Gauge {
       Atomics.store(table, at + SERIAL, serialOf(key))
       Atomics.store(table, at + TAKEN, 0)
       Atomics.store(table, at + BASE, used)
-      Atomics.store(table, at + HAS_POLLING_PEER, 0)
-      Atomics.store(table, at + PREVIEW_DUE, 0)
+      Atomics.store(table, at + HOME, 0)
+      Atomics.store(table, at + VALUES_BASE, used)
       Atomics.store(table, at, tagOf(key))
       return new Gauge(table, at)
     }
@@ -89,12 +91,19 @@ export class Gauge {
   markPolled(): void {
     if (!this.isPolled) Atomics.or(this.#words, this.#at + TAKEN, IS_POLLED)
   }
-  /** Without a ring, `tryReceive` can miss a value. So a channel that a peer polls keeps its ring where it can. */
+  /** Without a ring, `tryReceive` may have to wait for the home. So a channel that a peer polls keeps its ring if it can. */
   get hasPollingPeer(): boolean {
-    return Atomics.load(this.#words, this.#at + HAS_POLLING_PEER) !== 0
+    return (Atomics.load(this.#words, this.#at + HOME) & HAS_POLLING_PEER) !== 0
   }
   notePollingPeer(): void {
-    if (!this.hasPollingPeer) Atomics.store(this.#words, this.#at + HAS_POLLING_PEER, 1)
+    if (!this.hasPollingPeer) Atomics.or(this.#words, this.#at + HOME, HAS_POLLING_PEER)
+  }
+  /** Unlike a thread's own record of the home, this is up to date while that thread reads no frames. */
+  get homeThread(): number {
+    return Atomics.load(this.#words, this.#at + HOME) >> HOME_SHIFT
+  }
+  set homeThread(thread: number) {
+    Atomics.add(this.#words, this.#at + HOME, (thread - this.homeThread) << HOME_SHIFT)
   }
   get isClosed(): boolean {
     return (Atomics.load(this.#words, this.#at + TAKEN) & IS_CLOSED) !== 0
@@ -106,22 +115,17 @@ export class Gauge {
   get taken(): number {
     return Atomics.load(this.#words, this.#at + TAKEN) >> COUNT_SHIFT
   }
-  setBase(base: number): void {
-    this.#words[this.#at + BASE] = base
+  setBase(values: number, credit: number): void {
+    this.#words[this.#at + BASE] = values + credit
+    this.#words[this.#at + VALUES_BASE] = values
   }
-  setPreviewDue(time: number | undefined): void {
-    this.#words[this.#at + PREVIEW_DUE] = time === undefined ? 0 : time | 1
+  /** The values at the home, and those that are on their way to a slot from this gauge. A listed ring's do not count. */
+  get values(): number {
+    return wrapped(Atomics.load(this.#words, this.#at + VALUES_BASE) + this.taken)
   }
-  /** A sender calls this before it posts a value, whose arrival makes the home store the word again. */
-  expectPreview(clock: { now(): number }): void {
-    const at = this.#at + PREVIEW_DUE
-    if (this.#words[at] === 0) Atomics.compareExchange(this.#words, at, 0, clock.now() | 1)
-  }
-  previewLatenessMs(now: number): number {
-    const dueAt = Atomics.load(this.#words, this.#at + PREVIEW_DUE)
-    // A sender whose value was refused by a full queue has given its slot back, but has left the time.
-    const used = wrapped(Atomics.load(this.#words, this.#at + BASE) + this.taken)
-    return dueAt === 0 || used === 0 ? 0 : (now - dueAt) | 0
+  /** False if the gauge has been released, as when the home has gone to another node. */
+  belongsTo(key: ChannelKey): boolean {
+    return hasKey(this.#words, this.#at, key)
   }
 
   /**
@@ -171,7 +175,7 @@ export class Gauge {
   }
   /** Returns the address of the ring's seats, or 0. The gauge may belong to another channel by now. */
   ringOf(key: ChannelKey): number {
-    return this.isLent && hasKey(this.#words, this.#at, key) ? Atomics.load(this.#words, this.#at + RING) : 0
+    return this.isLent && this.belongsTo(key) ? Atomics.load(this.#words, this.#at + RING) : 0
   }
   get ringOwner(): number {
     return Atomics.load(this.#words, this.#at + RING_OWNER)

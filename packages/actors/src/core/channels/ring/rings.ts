@@ -15,6 +15,7 @@ import { Scratch } from './encoding.ts'
 import { Port } from './port.ts'
 import { Ring } from './ring.ts'
 import { Seats } from './seats.ts'
+import { WaitingTries } from './waiting-try.ts'
 
 /** Between the sweeps of a thread's housekeeping, one runs whenever the holds to be swept have doubled from this many. */
 const MIN_HOLDS_PER_SWEEP = 64
@@ -65,6 +66,7 @@ export class RingHold {
 
 export class Rings {
   readonly arena: Arena
+  readonly waitingTries: WaitingTries
   readonly incoming: Scratch = new Scratch()
   /** For the values that a home takes back, which can happen while `incoming` is in use. */
   readonly remaining: Scratch = new Scratch()
@@ -86,6 +88,7 @@ export class Rings {
   constructor(core: ChannelThread, memory: ArrayBufferLike) {
     this.#core = core
     this.arena = new Arena(memory, core.platform)
+    this.waitingTries = new WaitingTries(this.arena.words, core.platform)
   }
   get outgoing(): Scratch {
     return this.#outgoing.isInUse ? new Scratch() : this.#outgoing
@@ -229,6 +232,17 @@ export class Rings {
       this.retireHoldOf(entry)
     }
     for (const hold of this.#toSweep) if (!peers.hasLost(hold.owner) && hold.seats.home === thread) this.#abandon(hold)
+  }
+  /** Ends a ring that its owner keeps in memory for now, and frees its gauge. Returns the number of values taken from it. */
+  withdrawAt(entry: RingBufferKeyAndCapacity, location: RingLocation): number {
+    const { ring, seats } = this.#holdAt(entry, location)
+    const gauge = Gauge.find(this.#core.platform.gauges, entry.key)
+    if (gauge?.ringOf(entry.key) === seats.address) {
+      gauge.unlist()
+      gauge.release()
+    }
+    ring.abandon()
+    return ring.received
   }
   /** Ends a ring whose home is lost, and returns the number of values that the caller must report. */
   #abandon({ key, ring, seats }: RingHold): number {

@@ -6,7 +6,7 @@ import type { AdoptCall, ForwardingRecord } from '../../channels/moves/relocatio
 import { byAll, byNode } from '../call-schemas.ts'
 
 export const channelCalls = {
-  adopt: byNode((core, [state, ring]: AdoptCall, from) => core.channels.adopt(state, from, ring)),
+  adopt: byNode((core, [state, ring, preview]: AdoptCall, from) => core.channels.adopt(state, from, ring, preview)),
   /**
    * Sent by the thread that this one replaces: for each Go-style channel whose buffer has moved away from it, the
    * thread that now holds the buffer.
