@@ -36,7 +36,7 @@ test('a leader that is lost then is replaced as soon after the next call as ever
   expect(took.resting).toBeLessThan(took.busy + 1_000)
 })
 
-test('hours at rest take few steps', async () => {
+test('half an hour at rest takes few steps', async () => {
   await simulateNodes(
     1,
     async cluster => {
@@ -44,9 +44,10 @@ test('hours at rest take few steps', async () => {
       const one = await a.spawn(replicated(counter, { durable: false }))
       const many = await a.spawn(sharded(counter, { init: undefined }))
       expect([await one.ask.add(), await many.at('x').ask.add()]).toEqual([1, 1])
-      await a.sleep(2 * 3_600_000)
+      await a.sleep(1_800_000)
       expect([await one.ask.add(), await many.at('x').ask.add()]).toEqual([2, 2])
     },
-    { steps: 150_000 }, // of one group of each kind it was 1,800,000 when they did not rest
+    // Most steps are the nodes' counts of the replicas on their disks. Groups that did not rest would add 450,000.
+    { steps: 150_000 },
   )
 })

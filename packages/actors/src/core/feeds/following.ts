@@ -7,9 +7,11 @@
 // - Each renewal also reconciles the present pages, and whether a change notice is awaited.
 // - While an available key passes to another copy, that copy's updates wait until the followed one has sent its last.
 // - An update says so if a dismissal may have passed the pages by, before any event that follows the dismissal.
+import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { ActorRef } from '../actors/ref.ts'
 import type { Identity } from '../actors/caller.ts'
 import { FOLLOW, HEARD, UNFOLLOW } from '../behaviors/built-in.ts'
+import { traitsOf } from '../behaviors/traits.ts'
 import { checksumOf, type FeedUpdateWire, type FollowRequestWire } from './feed.ts'
 import { type ResumePoint, History, MAX_RETAINED_EVENTS, parseEventId, type FeedEvent } from './history.ts'
 import type { FeedThread } from './thread.ts'
@@ -18,6 +20,12 @@ import type { FeedThread } from './thread.ts'
 const ECHO_RETRY_MS = 100
 /** How long a subscription buffers updates from a key's new replica while the old one, maybe lost, is silent. */
 const PUBLISHER_SWITCH_TIMEOUT_MS = 5_000
+/** How long a key's next replica gets to learn of a subscription. A new subscription there would report missed events. */
+const ANNOUNCEMENT_WAIT_MS = 250
+
+/** True for a key of an available group, which several replicas may serve in turn. */
+export const hasCopies = (ref: ActorRef): boolean =>
+  ref instanceof RoutedRef && traitsOf(ref.group.protocol)?.sessions === true
 
 /** An update as delivered to the subscriber, without duplicate events. */
 export interface FeedUpdate {
@@ -194,11 +202,15 @@ export class Following {
       if (ended === true) this.#awaitsSuccessor = this.history?.id === update.at
       if (lost === true) {
         this.#wasLost = true
-        // A request may reach the next replica before the followed one has announced this subscription there.
-        if (parseEventId(update.at)[0] !== this.history?.born) void this.begin()
-        else this.#continueAtNextReplica(update.at)
+        if (parseEventId(update.at)[0] === this.history?.born) this.#continueAtNextReplica(update.at)
+        else this.#beginAtOtherPublisher()
       }
     }
+  }
+  /** A request may reach a key's next replica before the followed one has announced this subscription there. */
+  #beginAtOtherPublisher(): void {
+    if (this.history === undefined || !hasCopies(this.#to)) return void this.begin()
+    ;(this.#self.address.core as FeedThread).later(ANNOUNCEMENT_WAIT_MS, () => this.#wasLost && void this.begin())
   }
   /** Applies the updates that the key's next replica has sent already, if any, and subscribes again. */
   #continueAtNextReplica(finalId: string): void {

@@ -6,12 +6,10 @@
 // - An event is encoded as JSON once.
 // - An event that a feed does not get is reported to it as `missed`.
 // - If a dismissal may be lost, all pages must reconnect, and so be authorized again, before they get anything more.
-import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
-import { traitsOf } from '../../core/behaviors/traits.ts'
 import { Expired, InvalidCall, messageOf } from '../../core/errors.ts'
 import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
-import type { Following, FeedUpdate } from '../../core/feeds/following.ts'
+import { type Following, type FeedUpdate, hasCopies } from '../../core/feeds/following.ts'
 import { type ResumePoint, MAX_RETAINED_EVENTS, parseEventId, type FeedEvent } from '../../core/feeds/history.ts'
 import type { FeedMessage } from './event-sink.ts'
 import { LiveAnswers, REFRESH_DEADLINE_MS, type SendMessage } from './live-answers.ts'
@@ -95,8 +93,7 @@ export class FollowedActor {
   }
   /** Returns the ref for `enter` and live reads. They must not reach a copy that lags behind the followed one. */
   refFor(ref: ActorRef): ActorRef {
-    const hasCopies = ref instanceof RoutedRef && traitsOf(ref.group.protocol)?.sessions === true
-    return hasCopies ? this.#following.asFollower(ref) : ref
+    return hasCopies(ref) ? this.#following.asFollower(ref) : ref
   }
   /**
    * Resolves when the pages that the actor has dismissed so far are gone. A reply can overtake a dismissal, or come from
