@@ -149,7 +149,9 @@ export class Encoder {
     const packr = (this.#packr ??= createPackr(this.#useRecords))
     const bytes = packr.pack(tree, MODE)
     if (bytes.length > MAX_KEPT_BYTES) {
-      packr.useBuffer(Buffer.allocUnsafeSlow(NEW_BUFFER_BYTES))
+      // msgpackr grows its buffer to twelve times the length of a string, although it needs only three times that.
+      const wouldFit = 3 * (bytes.end - bytes.start) < MAX_KEPT_BYTES
+      packr.useBuffer(Buffer.allocUnsafeSlow(wouldFit ? MAX_KEPT_BYTES : NEW_BUFFER_BYTES))
       checkSize(bytes.end - bytes.start)
       // Bytes before the start would belong to another user of msgpackr, whose encoders all share one buffer.
       if (bytes.start === 0) temporary(bytes)
