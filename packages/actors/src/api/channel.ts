@@ -27,7 +27,7 @@ export interface Receiver<T> extends AsyncIterable<T> {
   /**
    * Takes a value if there is one; otherwise `undefined`. Throws InvalidCall if it cannot reach the next value, as on
    * another node. Use `receive` with a `deadline` there. If the channel needs another thread, the call blocks until that
-   * has answered, for up to 100 ms. In a simulation it cannot block, and gives `undefined` meanwhile.
+   * has answered, for up to 1 s. In a simulation it cannot block, and gives `undefined` meanwhile.
    */
   tryReceive(): Received<T> | undefined
   /** Returns a case for `select` that receives the next value from this channel. */

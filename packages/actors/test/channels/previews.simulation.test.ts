@@ -173,7 +173,7 @@ test('tryReceive finds the values ahead of one that is too large for shared memo
     const release = block(cores, 0)
     for (const value of ['small', LARGE]) expect(sender!.trySend(value)).toBe(true)
     expect(upTo(2).map(() => poller!.tryReceive()?.value)).toEqual(['small', undefined])
-    await cores.sim.sleep(150)
+    await cores.sim.sleep(1_050)
     expect(() => poller!.tryReceive()).toThrow(/cannot reach the next value/)
     release()
     expect((await home!.receive()).value).toBe(LARGE)
@@ -271,3 +271,47 @@ test.each(upTo(10))('tryReceive finds each value of a buffer that is on its way 
     { seed },
   ),
 )
+
+/** The ends of a channel with these values and no ring. Thread 2 has taken the first value with a try. */
+async function polledBacklog(cores: Cores, values: readonly string[]): Promise<Channel<string>[]> {
+  const ends = endsOf<string>(cores, { capacity: values.length + 1 })
+  for (const value of [...values, LARGE]) await ends[0]!.send(value)
+  await cores.sim.sleep(20)
+  expect(ends[2]!.tryReceive()?.value).toBe(values[0])
+  return ends
+}
+
+test('tryReceive finds the next values right after the home has received some', () =>
+  onRings(async cores => {
+    const [home, , poller] = await polledBacklog(cores, upTo(10).map(String))
+    expect([home, home, poller, home, poller].map(end => end!.tryReceive()?.value)).toEqual(['1', '2', '3', '4', '5'])
+    await cores.sim.sleep(20)
+  }))
+
+test('a home with a backlog of many bytes does not move to a thread that polls it', () =>
+  onRings(async cores => {
+    const [home, , poller] = await polledBacklog(
+      cores,
+      upTo(300).map(n => `${n}`.padEnd(20_000)),
+    )
+    for (const n of upTo(5)) {
+      await cores.sim.sleep(50)
+      expect(Number(poller!.tryReceive()?.value)).toBe(n + 1)
+    }
+    expect(chanOf(home!).home).toBeDefined()
+    await cores.sim.sleep(20)
+  }))
+
+test('tryReceive does not throw because the home pauses for half a second', () =>
+  onRings(async cores => {
+    const [, sender, poller] = endsOf<string>(cores, { capacity: 4 })
+    await cores.sim.sleep(20)
+    const release = block(cores, 0)
+    sender!.trySend(LARGE)
+    for (const _ of upTo(6)) {
+      expect(poller!.tryReceive()).toBeUndefined()
+      await cores.sim.sleep(100)
+    }
+    release()
+    await cores.sim.sleep(20)
+  }))

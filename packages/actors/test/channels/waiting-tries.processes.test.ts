@@ -1,8 +1,17 @@
 // `tryReceive` on real threads, while another node has an end of the channel, so that the buffer has no ring.
-import { type Channel, node, type System, thread } from '@troupe/actors'
+import { type Channel, node, shared, type System, thread } from '@troupe/actors'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createTestSystem } from '../../../../test/harness/system.ts'
-import { echo, juggle, keepEnd, receiveThenTry, take } from './programs/pollers.ts'
+import {
+  echo,
+  juggle,
+  keepEnd,
+  makeChannel,
+  receiveThenTry,
+  take,
+  takeSizes,
+  takeTogether,
+} from './programs/pollers.ts'
 import { upTo } from './ring-cores.ts'
 
 let [system, far] = [] as unknown as [System, System]
@@ -15,8 +24,9 @@ beforeAll(async () => {
 })
 afterAll(() => Promise.all([system?.close(), far?.close()]))
 
-async function withoutRing(capacity: number, count = 0): Promise<Channel<number>> {
-  const [channel, ready, done] = [system.channel<number>({ capacity }), system.channel<true>(), system.channel<never>()]
+async function withoutRing(capacity: number, count = 0, home = 0): Promise<Channel<any>> {
+  const channel = await system.go(makeChannel(capacity), { on: thread(home) }).done
+  const [ready, done] = [system.channel<true>(), system.channel<never>()]
   system.go(keepEnd(channel, ready, done), { on: node('b') })
   onTestFinished(() => done.close())
   await ready.receive()
@@ -68,4 +78,18 @@ test('threads that poll the channels of each other lose no value, and no try thr
   for (const channel of channels) channel.close()
   const left = await Promise.all(channels.map(channel => Array.fromAsync(channel)))
   expect(left.flat().toSorted((a, b) => a - b)).toEqual(upTo(8).flatMap(n => [n, n]))
+})
+
+test('two threads that empty the large buffers of each other do not wait for each other', async () => {
+  const channels = [await withoutRing(5_000, 5_000, 2), await withoutRing(5_000, 5_000, 1)]
+  const gate = shared(new Int32Array(2))
+  const tasks = channels.map((channel, at) => system.go(takeTogether(channel, 300, gate), { on: thread(at + 1) }).done)
+  expect(await Promise.all(tasks)).toEqual([upTo(300), upTo(300)])
+})
+
+test.each([0, 100])('tries take a backlog of many bytes that starts with %i small values', async small => {
+  const channel = await withoutRing(200)
+  const sizes = upTo(small + 100).map(n => (n < small ? 1 : 100_000))
+  for (const size of sizes) await channel.send('x'.repeat(size))
+  expect(await system.go(takeSizes(channel, sizes.length), { on: thread(1) }).done).toEqual(sizes)
 })

@@ -55,7 +55,9 @@ export class LocalChannelAccess implements ChannelAccess<Wait> {
     const home = this.#home
     home.received++
     home.noReceiver = undefined
-    return home.get(isTry, isPoll)
+    const value = home.get(isTry, isPoll)
+    home.preview?.afterReceive()
+    return value
   }
 
   enter(wait: Wait): void {

@@ -27,8 +27,15 @@ const MIN_INTERVAL_MS = 0.5
 const DELAY_MS = 2
 /** The initial number of slots in the shared-memory copy of a channel's next values. A huge backlog gets no more. */
 const INITIAL_SHARED_COPY_SLOTS = 64
-/** The shared-memory copy of a channel's next values takes no further value once it has this many bytes. */
-const MAX_SHARED_COPY_BYTES = 4 * 2 ** 20
+/** A preview takes no further value once it has reached one of its limits. */
+type PreviewLimits = Readonly<{ values: number; bytes: number }>
+const USUAL_LIMITS: PreviewLimits = { values: Infinity, bytes: 4 * 2 ** 20 }
+/** A preview that is ahead of its time may be needed for each try, so it is small. */
+const EARLY_LIMITS: PreviewLimits = { values: INITIAL_SHARED_COPY_SLOTS, bytes: 2 ** 18 }
+/** No home can renew the preview that one has left behind. */
+const LEFT_BEHIND_LIMITS: PreviewLimits = { values: Infinity, bytes: 64 * 2 ** 20 }
+/** The home's own receives are followed by early previews until the delays that those have skipped add up to this. */
+const MAX_SKIPPED_DELAY_MS = 20
 /** A large shared-memory copy of values that `tryReceive` does not empty delays the next by 1 ms per this much. */
 const COPY_TO_SHARED_MEMORY_PER_MS = { values: 64, bytes: 2 ** 18 }
 
@@ -46,13 +53,15 @@ interface SharedCopyOfNextValues {
   readonly gauge: Gauge
   /** For each previewed value: its waiting sender, unless it is buffered, and the channel ends that its copy pins. */
   readonly values: { readonly sender: Waiter | undefined; readonly pins: ChannelKey[] }[]
-  readonly maxValues: number
+  readonly limits: PreviewLimits
   publishedAt: number
   bytes: number
   state: 'filling' | PreviewExtent
 }
 
 const hasTryReceiveTakenValues = ({ hold, values }: SharedCopyOfNextValues): boolean => hold.ring.count < values.length
+const delayAfter = (values: number, bytes: number): number =>
+  MIN_INTERVAL_MS + values / COPY_TO_SHARED_MEMORY_PER_MS.values + bytes / COPY_TO_SHARED_MEMORY_PER_MS.bytes
 
 export class NextValuesForTryReceive {
   readonly #home: Home
@@ -61,6 +70,7 @@ export class NextValuesForTryReceive {
     this.#publish()
   })
   #nextCopyToSharedMemoryAt = 0
+  #skippedDelaysEndAt = 0
   #sharedCopyOfNextValues: SharedCopyOfNextValues | undefined = undefined
 
   constructor(home: Home) {
@@ -96,6 +106,19 @@ export class NextValuesForTryReceive {
     )
       this.#publish()
   }
+  /** Shows the remaining values to polling threads at once, as the receiver may go on to block this thread. */
+  afterReceive(): void {
+    if (!this.#isPolled()) return
+    const now = this.#home.core.platform.now()
+    if (this.#skippedDelaysEndAt > now + MAX_SKIPPED_DELAY_MS) return
+    this.publishNow()
+    const shown = this.#sharedCopyOfNextValues
+    if (shown?.limits !== EARLY_LIMITS) return
+    this.#skippedDelaysEndAt = Math.max(this.#skippedDelaysEndAt, now) + delayAfter(shown.values.length, shown.bytes)
+  }
+  #isPolled(): boolean {
+    return this.#home.room?.gauge?.hasPollingPeer === true
+  }
   /** Copies the next values to shared memory after this operation, before a channel end being sent can be polled. */
   copyToSharedMemorySoon(): void {
     const { platform, channels } = this.#home.core
@@ -105,7 +128,19 @@ export class NextValuesForTryReceive {
   publishNow(): void {
     const { buffer, core } = this.#home
     const isEarly = core.platform.now() < this.#nextCopyToSharedMemoryAt
-    if (buffer.count > 0) this.#publish(true, isEarly ? INITIAL_SHARED_COPY_SLOTS : Infinity)
+    if (buffer.count > 0) this.#publish(true, isEarly ? EARLY_LIMITS : USUAL_LIMITS)
+  }
+  /** True if tries have taken all values of the preview. */
+  get isEmptied(): boolean {
+    return this.#sharedCopyOfNextValues?.hold.ring.count === 0
+  }
+  /** True if a move would keep tries waiting while it copies many bytes. The next values serve as a sample. */
+  isTooLargeToMove(): boolean {
+    if (!this.#isPolled()) return false
+    this.publishNow()
+    const shown = this.#sharedCopyOfNextValues
+    if (shown === undefined || shown.state === 'whole' || shown.values.length === 0) return false
+    return (shown.bytes / shown.values.length) * this.#home.buffer.count > USUAL_LIMITS.bytes
   }
   /** Answers the FLUSH of a try that waits on `thread` (try-receive.ts). */
   answerTry(thread: number, ticket: number): void {
@@ -122,13 +157,14 @@ export class NextValuesForTryReceive {
     if (packed.length === 0) return undefined
     // With the same bytes in both copies, a channel end in a value is pinned once, whichever copy is received.
     for (const [index, value] of packed.entries()) this.#home.buffer.replace(index, unpackValue(value))
-    this.#publish(true)
+    this.#publish(true, this.#isPolled() ? LEFT_BEHIND_LIMITS : USUAL_LIMITS)
+    this.#home.core.channels.fullPreviews.delete(this)
     const hold = this.#sharedCopyOfNextValues?.hold
     this.#sharedCopyOfNextValues = undefined
     return hold
   }
   /** A try cannot wait for a pause of the receivers to end, so a preview that `isUrgent` ignores one. */
-  #publish(isUrgent = false, maxValues = Infinity): void {
+  #publish(isUrgent = false, limits = USUAL_LIMITS): void {
     const { chan, core, buffer, senders, peers, preview, pauses } = this.#home
     if (
       preview !== this ||
@@ -150,7 +186,7 @@ export class NextValuesForTryReceive {
       hold,
       gauge: gauge!,
       values: [],
-      maxValues,
+      limits,
       publishedAt: core.platform.now(),
       bytes: 0,
       state: 'filling',
@@ -163,8 +199,10 @@ export class NextValuesForTryReceive {
     shown.state = 'filling'
     shown.state = this.#copyNextValuesToSharedMemory(shown)
     if (this.#sharedCopyOfNextValues !== shown) return
-    if (shown.state === 'full') shown.hold.ring.close()
-    else if (shown.state === 'misfit') shown.hold.ring.seal()
+    if (shown.state === 'misfit') shown.hold.ring.seal()
+    if (shown.state !== 'full') return
+    shown.hold.ring.close()
+    this.#home.core.channels.fullPreviews.add(this)
   }
   #copyNextValuesToSharedMemory(shown: SharedCopyOfNextValues): PreviewExtent {
     const { core, buffer, senders } = this.#home
@@ -178,8 +216,8 @@ export class NextValuesForTryReceive {
         const isSelect = sender !== undefined && (sender.claimAt >= 0 || sender.local !== undefined)
         if (isSelect && values.length > 0) return 'whole'
         const isFull =
-          shown.bytes >= MAX_SHARED_COPY_BYTES ||
-          values.length === shown.maxValues ||
+          shown.bytes >= shown.limits.bytes ||
+          values.length === shown.limits.values ||
           (values.length === INITIAL_SHARED_COPY_SLOTS && buffer.count > MAX_VALUES_TO_MOVE)
         if (isFull) return 'full'
         if (sender?.needsHold || isDetached(value)) return 'misfit'
@@ -208,11 +246,8 @@ export class NextValuesForTryReceive {
     const home = this.#home
     this.#sharedCopyOfNextValues = undefined
     const nextCount = home.buffer.count > MAX_VALUES_TO_MOVE ? INITIAL_SHARED_COPY_SLOTS : values.length
-    this.#nextCopyToSharedMemoryAt =
-      publishedAt +
-      MIN_INTERVAL_MS +
-      nextCount / COPY_TO_SHARED_MEMORY_PER_MS.values +
-      bytes / COPY_TO_SHARED_MEMORY_PER_MS.bytes
+    this.#nextCopyToSharedMemoryAt = publishedAt + delayAfter(nextCount, bytes)
+    home.core.channels.fullPreviews.delete(this)
     gauge.unlist()
     gauge.release()
     const taken = values.splice(0, values.length - hold.ring.abandon())

@@ -6,7 +6,9 @@
 // - A try takes a value if the buffer has one, or throws. It also finds the values that its own thread has sent.
 // - No try waits for a thread that waits in a try itself. Such a thread has shown all its buffers first, and so has a
 //   home that is on its way to it. Only values that have yet to reach those buffers can be missed.
+// - A thread changes its previews only between two tickets. While it waits, it renews those that have run out.
 import type { Chan } from './channel.ts'
+import type { Channels } from './channels.ts'
 import { valueUnreachableError } from './errors.ts'
 import { sharedCopyKeyAndCapacityOf } from './preview.ts'
 import { Gauge } from './ring/gauge.ts'
@@ -15,9 +17,13 @@ import { RECEIVERS } from './ring/seats.ts'
 import type { HeldValue } from './value.ts'
 import { NOTHING } from './way.ts'
 
-/** A try throws if the home has not shown the values by then. It counts rounds, since the whole process may be paused. */
-const MAX_WAIT_MS = 100
+/** A try throws if the home has not shown the values by then. A garbage collection or a loaded machine takes less. */
+const MAX_WAIT_MS = 1_000
+/** A try also waits for this many rounds, since the whole process may be paused. */
+const MIN_ROUNDS = 100
 const ROUND_MS = 1
+/** A home that answers this often, but shows no value, has run out of shared memory. */
+const MAX_ANSWERS = 100
 /** Between two answers, the home has read the frames that other threads had sent before the try. */
 const EMPTY_ANSWERS_TO_END = 2
 /** The results of a look at shared memory that finds no value: there may be one, or there is one beyond a full preview. */
@@ -41,14 +47,15 @@ export function tryReceiveWithinProcess(chan: Chan): HeldValue {
 }
 
 function waitForHome(chan: Chan, gauge: Gauge, mayTake: boolean): HeldValue {
-  const { entries, duePreviews } = chan.core.channels
-  const { waitingTries } = chan.core.channels.ensureRings()
-  for (const preview of duePreviews) entries.deferCopyToRingBuffer(() => preview.publishNow())
-  entries.runPendingCopiesToRingBuffer()
-  const ticket = waitingTries.nextTicket()
+  const { channels, platform } = chan.core
+  const { waitingTries } = channels.ensureRings()
+  publishDuePreviews(channels)
+  const until = platform.now() + MAX_WAIT_MS
+  let ticket = waitingTries.nextTicket()
+  let answers = 0
   let emptyAnswers = 0
   try {
-    for (let round = 0, isAsking = false; round < MAX_WAIT_MS / ROUND_MS; round++) {
+    for (let round = 0, isAsking = false; round < MIN_ROUNDS || platform.now() < until; round++) {
       if (!isAsking) {
         waitingTries.show(ticket)
         chan.proxy!.requestPreview(ticket)
@@ -58,14 +65,28 @@ function waitForHome(chan: Chan, gauge: Gauge, mayTake: boolean): HeldValue {
       // An answer shows that the home has applied this thread's earlier frames.
       mayTake ||= !isAsking
       chan.proxy!.hasUncountedValues &&= isAsking
+      // The home may be waiting for one of this thread's buffers, and then cannot answer.
+      const emptied = isAsking ? [...channels.fullPreviews].filter(preview => preview.isEmptied) : []
+      if (emptied.length > 0) {
+        waitingTries.show(0)
+        for (const preview of emptied) preview.interrupt()
+        publishDuePreviews(channels)
+        ticket = waitingTries.nextTicket()
+        isAsking = false
+      }
       const value = look(chan, gauge, mayTake)
       if (value !== HIDDEN) return value
       if (answer === 'empty' && ++emptyAnswers === EMPTY_ANSWERS_TO_END) return NOTHING
+      if (answer !== 'none' && ++answers === MAX_ANSWERS) break
     }
   } finally {
     waitingTries.show(0)
   }
   throw valueUnreachableError(chan.id, 'thread')
+}
+function publishDuePreviews({ entries, duePreviews }: Channels): void {
+  for (const preview of duePreviews) entries.deferCopyToRingBuffer(() => preview.publishNow())
+  entries.runPendingCopiesToRingBuffer()
 }
 /** A simulated thread cannot block, so its tries find nothing until the home has answered. */
 function askWithoutWaiting({ core, id, proxy }: Chan): typeof NOTHING {

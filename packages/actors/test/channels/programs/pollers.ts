@@ -61,3 +61,32 @@ export const juggle = goroutine(import.meta, 'juggle', async (ctx, channels: Cha
   }
   return passed
 })
+
+/** Blocks until `parties` threads have called this with the same `gate`. */
+function meet(gate: Int32Array, parties: number): void {
+  Atomics.add(gate, 0, 1)
+  while (Atomics.load(gate, 0) < parties) Atomics.wait(gate, 1, 0, 1)
+}
+
+/** Makes a channel whose home is on this goroutine's thread. */
+export const makeChannel = goroutine(import.meta, 'makeChannel', async (ctx, capacity: number) =>
+  ctx.channel<number>({ capacity }),
+)
+
+/** Takes `count` values without a pause, while another goroutine with the same `gate` does so too. */
+export const takeTogether = goroutine(
+  import.meta,
+  'takeTogether',
+  async (ctx, from: Receiver<number>, count: number, gate: Int32Array) => {
+    await ctx.sleep(20)
+    meet(gate, 2)
+    return Array.from({ length: count }, () => from.tryReceive()?.value)
+  },
+)
+
+/** Takes one value, lets the home see that, and takes the rest without a pause. Returns their sizes. */
+export const takeSizes = goroutine(import.meta, 'takeSizes', async (ctx, from: Receiver<string>, count: number) => {
+  const first = from.tryReceive()?.value
+  await ctx.sleep(0)
+  return [first, ...Array.from({ length: count - 1 }, () => from.tryReceive()?.value)].map(value => value?.length)
+})
