@@ -147,6 +147,28 @@ test.for(Object.entries(PROPERTIES))(
   },
 )
 
+test('a sealed part of an initial state stays sealed, and two views of one buffer stay connected', () =>
+  warningsOf(async spawn => {
+    const lists = Object.seal({ first: Object.seal([0]) })
+    const sealed = behavior(import.meta, {
+      name: 'sealed',
+      state: () => lists,
+      handlers: { add: ({ state }) => [++state.first[0]!, Object.isSealed(state), Object.isSealed(state.first)] },
+    })
+    const views = behavior(import.meta, {
+      name: 'views',
+      state() {
+        const grid = new Uint8Array(4)
+        return { grid, lastRow: grid.subarray(2) }
+      },
+      handlers: { add: ({ state }) => [++state.lastRow[0]!, state.grid[2]] },
+    })
+    for (let at = 0; at < 2; at++) {
+      expect(await (await spawn(sealed)).ask.add()).toEqual([1, true, true])
+      expect(await (await spawn(views)).ask.add()).toEqual([1, 1])
+    }
+  }).then(warnings => expect(warnings).toEqual([])))
+
 test('replicas get copies', async () => {
   const warnings = await warningsOf(async spawn => {
     const cart = cartOf()

@@ -42,6 +42,11 @@ function tryCopyPlainData(state: object): unknown {
     const isSpread = part === state ? isRootSpreadable : isSpreadable(part)
     const copy = typeof part === 'function' ? undefined : isSpread ? { ...part } : shallowCopy(part)
     isData &&= copy !== undefined
+    if (ArrayBuffer.isView(part)) {
+      // The copies of two views of one buffer would not see each other's changes.
+      isData &&= !copies.has(part.buffer)
+      copies.set(part.buffer, part.buffer)
+    }
     if (copy === undefined) return item
     copies.set(item, copy)
     unvisited.push([copy, isSpread])

@@ -9,7 +9,11 @@ import { MAX_HOLES } from './walk.ts'
 /** Returns a shallow copy of a mutable plain object, array, collection or value, or undefined for any other object. */
 export function shallowCopy(object: object): object | undefined {
   if (isSpreadable(object)) return { ...object }
-  if (Object.isFrozen(object)) return undefined
+  const copy = Object.isFrozen(object) ? undefined : extensibleCopy(object)
+  if (copy === undefined || Object.isExtensible(object)) return copy
+  return Object.isSealed(object) ? Object.seal(copy) : Object.preventExtensions(copy)
+}
+function extensibleCopy(object: object): object | undefined {
   const prototype = Object.getPrototypeOf(object) as object | null
   if (isRecord(object)) return Object.create(prototype, Object.getOwnPropertyDescriptors(object)) as object
   if (localPrototypeOf(prototype) === Array.prototype) return copyOfArray(object as unknown[])
