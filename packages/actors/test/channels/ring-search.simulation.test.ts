@@ -1,6 +1,6 @@
 // Senders and receivers on three threads mix sends, tries and selects, while large values seal the ring, the home moves,
 // and threads are blocked. SEEDS sets the number of runs.
-import { after, select } from '@troupe/actors'
+import { after, type Channel, type Received, select } from '@troupe/actors'
 import { expect, test } from 'vitest'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { chanOf } from './cores.ts'
@@ -25,11 +25,22 @@ test.each(upTo(SEEDS).map(n => FIRST_SEED + n))(
           random.below(6) === 0 ? cores.sim.sleep(random.below(4)) : undefined
         /** The values that have been sent, less the receives that have succeeded or are under way. */
         let unclaimed = 0
+        /** The large values that are in the channel, or on their way to it. Only these may make a try throw. */
+        let large = 0
+        const tryReceive = (end: Channel<Value>): Received<Value> | undefined => {
+          try {
+            return end.tryReceive()
+          } catch (error) {
+            if (large > 0 && String(error).includes('cannot reach the next value')) return undefined
+            throw error
+          }
+        }
         const send = async (from: number): Promise<void> => {
           const thread = random.below(3)
           const [end, quit] = [ends[thread]!, quits[thread]!]
           for (const n of upTo(COUNT)) {
             const value = random.below(50) === 0 ? { from, n, pad: LARGE } : { from, n }
+            if ('pad' in value) large++
             const way = random.below(5)
             if (way === 0) await cores.until(() => end.trySend(value))
             else if (way > 1) await end.send(value)
@@ -47,11 +58,12 @@ test.each(upTo(SEEDS).map(n => FIRST_SEED + n))(
             unclaimed--
             const got: { value?: Value | undefined; done?: boolean | undefined; case?: string } | undefined =
               await (way === 0
-                ? end.tryReceive()
+                ? tryReceive(end)
                 : way === 1
                   ? select({ it: end.receiving(), quit: quit.receiving(), late: after(2) })
                   : end.receive())
             if (got?.done === true) return values
+            if (got?.value?.pad !== undefined) large--
             if (got?.value === undefined) unclaimed++
             else values.push(got.value)
           }
