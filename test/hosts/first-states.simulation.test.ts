@@ -169,6 +169,28 @@ test('a sealed part of an initial state stays sealed, and two views of one buffe
     }
   }).then(warnings => expect(warnings).toEqual([])))
 
+test.for(['the state', 'a part'])('a proxy keeps its traps as %s of an initial state', place =>
+  warningsOf(async spawn => {
+    const zeros = (): Record<string, number> =>
+      new Proxy(
+        {},
+        { get: (counts: Record<string | symbol, number>, key) => counts[key] ?? (key === 'x' ? 0 : undefined) },
+      )
+    const whole = behavior(import.meta, {
+      name: 'whole',
+      state: zeros,
+      handlers: { add: ({ state }) => ++state['x']! },
+    })
+    const part = behavior(import.meta, {
+      name: 'part',
+      state: () => ({ counts: zeros() }),
+      handlers: { add: ({ state }) => ++state.counts['x']! },
+    })
+    for (let at = 0; at < 2; at++)
+      expect(await (place === 'a part' ? await spawn(part) : await spawn(whole)).ask.add()).toBe(1)
+  }).then(warnings => expect(warnings).toEqual([])),
+)
+
 test('replicas get copies', async () => {
   const warnings = await warningsOf(async spawn => {
     const cart = cartOf()

@@ -13,14 +13,15 @@ import type { NodeOptions } from './options/node-options.ts'
 import type { SystemOptions } from './options/options.ts'
 import type { System } from './system.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { nodeClassDetector } from '../core/values/plain.ts'
+import { nodeTypeChecks } from '../core/values/plain.ts'
 import { isNodeClass } from '../runtime/modules/node-classes.ts'
 import { enableCompileCache } from '../runtime/modules/compile-cache.ts'
 
 // Set here, because a program loads this file before it defines anything.
 evaluationHooks.findRequired = findRequired
 evaluationHooks.withoutLoaderQuery = withoutLoaderQuery
-nodeClassDetector.isNodeClass = isNodeClass
+nodeTypeChecks.isNodeClass = isNodeClass
+nodeTypeChecks.isProxy = process.getBuiltinModule('node:util').types.isProxy
 
 /**
  * Starts a system: the threads that host actors and, with `node`, this process's place in a cluster. Rejects with

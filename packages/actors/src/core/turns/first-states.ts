@@ -4,7 +4,7 @@
 // - A first state that is only data is copied whole, so no actor changes a module's constant.
 // - In any other, a function, a getter or an instance may hold the parts that `state()` has just made. So each part stays
 //   with the first actor that gets it, and later actors get a copy of the part as it was then.
-// - Instances, frozen objects and objects with methods are never copied.
+// - Instances, proxies, frozen objects and objects with methods are never copied.
 import { KeyedRefs } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Cell } from './cell.ts'

@@ -8,8 +8,11 @@ import { nativeKey } from './natives.ts'
 /** The objects that `asPlain` was given. Undefined until its first call, so that other programs pay for no lookups. */
 export const plainMarks: { roots: WeakSet<object> | undefined } = { roots: undefined }
 
-/** The runtime supplies the test for Node.js's own classes here, as the core may not import Node's modules. */
-export const nodeClassDetector: { isNodeClass?: (name: string, prototype: object) => boolean } = {}
+/** The runtime supplies the tests that only Node.js can make here, as the core may not import Node's modules. */
+export const nodeTypeChecks: {
+  isNodeClass?: (name: string, prototype: object) => boolean
+  isProxy?: (value: object) => boolean
+} = {}
 
 /**
  * Lets a value be sent although it holds class instances, such as a parser's tree: `return asPlain(parse(text))`. As with
@@ -59,6 +62,6 @@ function isBuiltIn(prototype: object): boolean {
   if (Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.writable === false) return true
   const Class: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value
   if (typeof Class !== 'function' || Class.name === 'Object' || Class.name === 'Array') return false
-  if (nodeClassDetector.isNodeClass?.(Class.name, prototype) === true) return true
+  if (nodeTypeChecks.isNodeClass?.(Class.name, prototype) === true) return true
   return /\[native code\]\s*\}$/.test(Function.prototype.toString.call(Class))
 }

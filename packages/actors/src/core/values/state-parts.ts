@@ -1,15 +1,16 @@
 // Reads and copies the parts of a state: its plain objects, arrays, maps, sets, dates and bytes.
 //
-// Invariant: it calls no getter of an object, and looks into no instance of a class and no frozen object.
+// Invariant: it calls no getter of an object, and looks into no instance of a class, no proxy and no frozen object.
 import { isRecord } from './fields.ts'
 import { partsOf } from './names.ts'
 import { localPrototypeOf, nativeOf } from './natives.ts'
+import { nodeTypeChecks } from './plain.ts'
 import { MAX_HOLES } from './walk.ts'
 
 /** Returns a shallow copy of a mutable plain object, array, collection or value, or undefined for any other object. */
 export function shallowCopy(object: object): object | undefined {
   if (isSpreadable(object)) return { ...object }
-  const copy = Object.isFrozen(object) ? undefined : extensibleCopy(object)
+  const copy = nodeTypeChecks.isProxy?.(object) || Object.isFrozen(object) ? undefined : extensibleCopy(object)
   if (copy === undefined || Object.isExtensible(object)) return copy
   return Object.isSealed(object) ? Object.seal(copy) : Object.preventExtensions(copy)
 }
@@ -25,6 +26,7 @@ function extensibleCopy(object: object): object | undefined {
 }
 /** True for a plain object that a spread copies exactly. That is ten times as fast as a copy of its descriptors. */
 export function isSpreadable(object: object): boolean {
+  if (nodeTypeChecks.isProxy?.(object) === true) return false
   if (Object.getPrototypeOf(object) !== Object.prototype || !Object.isExtensible(object)) return false
   for (const key of Object.getOwnPropertyNames(object)) {
     const { enumerable, writable, configurable } = Object.getOwnPropertyDescriptor(object, key)!
