@@ -1,5 +1,5 @@
 // The main program: runs a generated program in a simulation, disturbs it, stops it, and has its history checked.
-import { type Channel, MoveFailed, type Ref, thread, UpgradeFailed } from '@troupe/actors'
+import { type Channel, CloseIncomplete, MoveFailed, type Ref, thread, UpgradeFailed } from '@troupe/actors'
 import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
@@ -17,6 +17,7 @@ import {
 import { checkJobs, checkShields } from './job-checks.ts'
 import { causesOf, History, type Span } from './history.ts'
 import { type Environment, handlesFor, ignore, LEASE_MS, type Performer, placeOf, runStep } from './interpreter.ts'
+import { endOf } from './model.ts'
 import type * as Code from './performer.ts'
 import type { Program, Step, StepOf } from './program.ts'
 
@@ -286,12 +287,25 @@ class Execution {
     history.departingNodes.add(node)
     if (step.do === 'drain') return await system.drain({ deadline: step.deadline }).then(noteCuts, rethrowUnexpected)
     this.#ending.add(node)
-    if (step.do === 'leave') noteCuts(await cluster!.leave(node, { deadline: step.deadline }))
+    if (step.do === 'leave') noteCuts(await this.#leave(node, step.deadline))
     else {
       history.closedNodes.add(node)
       history.losses.push({ text: `${node} closes`, node, from, to: Infinity, endsActors: true })
       await system.close({ drain: false })
     }
     history.endedNodes.set(node, this.#system.now())
+  }
+  /** An actor whose `started` waits for a lock beyond the deadline cannot move, so the leave fails if it has messages. */
+  async #leave(node: string, deadline: number): Promise<{ cut?: readonly unknown[]; left?: readonly unknown[] }> {
+    const until = this.#history.clock.now() + deadline
+    try {
+      return await this.#cluster!.leave(node, { deadline })
+    } catch (error) {
+      const isStarting = this.#history.spans.some(
+        span => span.kind === 'keep' && span.node === node && endOf(span) >= until,
+      )
+      if (error instanceof CloseIncomplete && isStarting) return { left: error.actors }
+      throw error
+    }
   }
 }
