@@ -478,7 +478,7 @@ describe('the data of a built server', () => {
 
   test.each([
     ['is refused', { 'data/store.sqlite': '' }, /'data' means \/data in the project/],
-    ['is taken if the project has no data', {}, /^started$/],
+    ['is taken if the project has no data', {}, /^started\n.* lacks the files of notes.txt [^\n]*$/],
   ])('an existing folder without data, outside the project, %s', async (_, files, output) => {
     const folder = project({ ...TOOLS, ...files, 'build/main.js': inFolder(`'data'`), 'home/data/notes.txt': '' })
     expect(await serve(folder, 'build/main.js', 'home')).toMatch(output)
