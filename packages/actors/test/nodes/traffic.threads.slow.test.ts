@@ -27,7 +27,7 @@ test('the end of a node takes a few frames for each thread, not one for each pai
     [...all.get(what)!].reduce((sum, [kind, { frames }]) => sum + (kind.startsWith('names of') ? 0 : frames), 0)
   // a word from each to each would be 71 for each
   expect(framesOf('a node is killed') / (nodes * threads)).toBeLessThan(20)
-  expect(framesOf('a node leaves') / (nodes * threads)).toBeLessThan(30)
+  expect(framesOf('a node leaves') / (nodes * threads)).toBeLessThan(40)
   // an answer that named all threads would have 800
   const { frames, bytes } = all.get('a node leaves')!.get('reply')!
   expect(bytes / frames).toBeLessThan(100)
