@@ -24,11 +24,8 @@ const WORKLOAD_SEEDS = 2
 
 const outcomeOf = (program: string, failure: string | undefined): Outcome => ({ program, failure })
 
-/** The examples of 0.8.0 that need an upgrade step. Its chat has a door for all keys without `allKeys`. */
-const OUTDATED_EXAMPLES = ['docs/examples/http/chat.ts']
-
 const examples: Part = {
-  list: async cwd => globSync('docs/examples/{,http/}*.ts', { cwd, exclude: OUTDATED_EXAMPLES }),
+  list: async cwd => globSync('docs/examples/{,http/}*.ts', { cwd }),
   async run(cwd, files) {
     const outcomes: Outcome[] = []
     for (const file of files) {

@@ -23,11 +23,15 @@ function fitted({ shape, serviceMs, spells, calls }: Workload): Workload {
   }
 }
 
-/** Asks to many actors take no fixed order, so on any release a seed may let a few expire. A refusal is never luck. */
+/**
+ * Asks to many actors take no fixed order, so on any release a seed may let a few expire. Only a thread that computes
+ * may then also refuse some by bad luck.
+ */
 async function runInSomeOrder(queue: QueueName, workload: Workload): Promise<Tally> {
   for (let seed = 1; ; seed++) {
     const tally = await runWorkload(queue, workload, {}, seed)
-    if (tally.expired === 0 || tally.refused > 0 || tally.faults.length > 0 || seed === ORDERS) return tally
+    const isRefusedInAnyOrder = tally.refused > 0 && queue !== 'thread'
+    if (tally.expired === 0 || isRefusedInAnyOrder || tally.faults.length > 0 || seed === ORDERS) return tally
   }
 }
 
