@@ -177,7 +177,9 @@ class Execution {
     } catch (error) {
       const { name, message } = error as Error
       const isThrown = this.#history.spans.some(span => (span.error as Error | undefined)?.message === message)
-      if (!isThrown || name.endsWith('Lost')) return void this.#channelErrors.push(error)
+      // A goroutine also throws the loss of the channel itself. One that a drained node has refused is another matter.
+      const isChannelLoss = name.endsWith('Lost') && !message.startsWith('routine#')
+      if (!isThrown || isChannelLoss) return void this.#channelErrors.push(error)
       this.#system.sleep(POLL_MS / 4).then(() => this.#collectResults(results), ignore)
     }
   }
