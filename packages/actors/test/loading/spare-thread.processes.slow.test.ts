@@ -37,7 +37,11 @@ const WORK = `import { behavior, goroutine, select } from '@troupe/actors'
     return process.getBuiltinModule('node:worker_threads').threadId
   })
   async function work(ctx, quit, jobs) {
-    while (!(await select({ job: jobs.receiving(), quit: quit.receiving() })).done) block(40)
+    const next = () => select({ job: jobs.receiving(), quit: quit.receiving() })
+    const first = next()
+    await Promise.resolve().then(() => {})
+    block(8) // as on a loaded machine, where the thread gets no core while its select tries the channels
+    for (let got = await first; !got.done; got = await next()) block(40)
     return process.getBuiltinModule('node:worker_threads').threadId
   }
   export const hash = goroutine(import.meta, 'hash', (...args) => work(...args))

@@ -6,7 +6,7 @@
 // - A further worker, which has the definition and the channel of a running goroutine, is no stage.
 import type { Chan } from '../channels/channel.ts'
 import { End, directionFlagsOf } from '../channels/ends.ts'
-import { BOTH_SIDES } from '../channels/way.ts'
+import { BOTH_SIDES, CAN_RECEIVE } from '../channels/way.ts'
 import type { Waiter } from '../channels/waiter.ts'
 import { DeferredStart, IDLE_SAMPLES, MAX_SAMPLES, SAMPLE_INTERVAL_MS, type Started } from './spare-thread.ts'
 import type { GoroutineThread } from './thread.ts'
@@ -102,7 +102,8 @@ export class StagePlacement {
       // A busy thread may be running other goroutines, so check if the connected one is only waiting for the new stage.
       const unused = links.filter(chan => !hasCarriedValue(chan)).map(({ home }) => home!)
       const hasOutput = unused.some(({ senders }) => isRemote(senders.first))
-      const awaitsInput = !hasInput && unused.some(({ receivers }) => isRemote(receivers.first))
+      const awaitsInput =
+        !hasInput && unused.some(({ receivers: { first } }) => isRemote(first) && !mayGoOn(first!, partners))
       idleSamples = activity === 'idle' || hasOutput || awaitsInput ? idleSamples + 1 : 0
       if (idleSamples === 0 && activity === 'busy' && busySamples++ === 0) busySince = platform.now()
       const isValueWork = hasInput || (hasOutput && platform.now() - busySince <= MAX_FIRST_VALUE_MEASURING_MS)
@@ -110,6 +111,12 @@ export class StagePlacement {
     }
     return false
   }
+}
+
+/** A select also waits at a channel that it only tries. It goes on as soon as its thread runs, if another case is ready. */
+function mayGoOn({ claimAt }: Waiter, partners: readonly ChannelUser[]): boolean {
+  const isReady = ({ home }: Chan): boolean => home !== undefined && (home.readiness & CAN_RECEIVE) !== 0
+  return claimAt >= 0 && partners.some(({ channels }) => channels.some(isReady))
 }
 
 /** True if a value has been received from the channel. Assumed if another thread owns it: only use moves it there. */
