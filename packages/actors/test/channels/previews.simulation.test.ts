@@ -237,7 +237,7 @@ test('tryReceive does not throw at a value that has only just entered the buffer
     await home!.send(LARGE)
     home!.tryReceive()
     // The clocks advance, but no timer fires.
-    for (const thread of cores.world.threads) Object.defineProperty(thread, 'ahead', { value: 150 })
+    for (const thread of cores.world.threads) Object.defineProperty(thread, 'ahead', { value: 1_500 })
     chanOf(home!).putBack('small')
     expect(poller!.tryReceive()).toBeUndefined()
   }))
